@@ -1,9 +1,10 @@
 #include "snapshot/compaction/index_memory.h"
 
-#include <rocksdb/metadata.h>
+#include <fmt/core.h>
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -15,12 +16,6 @@ namespace {
 // The constant part of the formula in engine/core/resident_size.h covers this much of the tables
 // that a compaction opens.
 constexpr uint64_t kUnreservedIndexBytes = uint64_t{24} << 20;
-
-std::string IndexedFileName(const std::string& path) { return path.substr(path.rfind('/') + 1); }
-
-bool IsCompactedFamily(const std::string& name) {
-  return std::ranges::find(kFamilyNames, name) != kFamilyNames.end();
-}
 
 }  // namespace
 
@@ -35,6 +30,14 @@ uint64_t IndexMemory::ShareOf(uint64_t memory_limit) {
   return std::clamp(beside_overhead, least, memory_limit / 3 + 14 * kMebibyte);
 }
 
+IndexMemory::IndexMemory(TableCatalog& catalog, uint64_t memory_limit, double filter_bits)
+    : catalog_(catalog), filter_bits_(filter_bits), share_(ShareOf(memory_limit)) {
+  catalog.Subscribe([this] {
+    const MutexLock lock(mutex_);
+    RequestReview();
+  });
+}
+
 std::shared_ptr<rocksdb::TableFactory> IndexMemory::Configured(
     std::shared_ptr<rocksdb::TableFactory> ordinary) {
   return WithPagedLayout(std::move(ordinary), first_unfiltered_);
@@ -42,17 +45,10 @@ std::shared_ptr<rocksdb::TableFactory> IndexMemory::Configured(
 
 void IndexMemory::Attach(rocksdb::DB& database,
                          std::span<rocksdb::ColumnFamilyHandle* const> families) {
-  // With the lock, the deletion of a table cannot be reported before the table is added.
   const MutexLock lock(mutex_);
   HF_CHECK(database_ == nullptr);
   database_ = &database;
   families_.assign(families.begin(), families.end());
-  for (rocksdb::ColumnFamilyHandle* family : families) {
-    rocksdb::TablePropertiesCollection tables;
-    // Whoever needs a table that cannot be read gets the error.
-    database.GetPropertiesOfAllTables(family, &tables).PermitUncheckedError();
-    for (const auto& [path, properties] : tables) Add(path, *properties);
-  }
   RequestReview();
 }
 
@@ -68,77 +64,33 @@ void IndexMemory::Stop() {
 // The tier calls it every second, which also repeats a rewrite that found its table busy.
 void IndexMemory::SetMemoryLimit(uint64_t bytes) {
   const MutexLock lock(mutex_);
-  if (std::exchange(share_, ShareOf(bytes)) != share_ || resident_bytes_ > share_) RequestReview();
+  if (std::exchange(share_, ShareOf(bytes)) != share_ ||
+      catalog_.ContentsOfFiles().resident_bytes > share_)
+    RequestReview();
 }
 
 uint64_t IndexMemory::ReservedBytes() const {
-  rocksdb::DB* database = nullptr;
-  uint64_t bytes = 0;
-  {
-    const MutexLock lock(mutex_);
-    if (database_ == nullptr || resident_bytes_ <= kUnreservedIndexBytes) return 0;
-    database = database_;
-  }
-  LiveTables live;
-  database->GetLiveFilesMetaData(&live);
+  const uint64_t of_files = catalog_.ContentsOfFiles().resident_bytes;
+  if (of_files <= kUnreservedIndexBytes) return 0;
+  uint64_t covered = kUnreservedIndexBytes;
+  for (size_t family = 0; family < kFamilies; ++family)
+    covered += catalog_.Of(static_cast<Family>(family))->all.contents.resident_bytes;
+  return of_files - std::min(of_files, covered);
+}
+
+bool IndexMemory::ExceedsShare() const {
   const MutexLock lock(mutex_);
-  for (const rocksdb::LiveFileMetaData& file : live) {
-    if (const Table* table = Find(file)) bytes += table->resident_bytes;
-  }
-  return resident_bytes_ - std::min(resident_bytes_, bytes + kUnreservedIndexBytes);
+  return catalog_.ContentsOfFiles().resident_bytes > share_;
 }
 
-void IndexMemory::Add(const std::string& path, const rocksdb::TableProperties& properties) {
-  const bool paged = properties.index_partitions != 0;
-  const double filter_bytes = static_cast<double>(properties.num_entries) * filter_bits_ / 8;
-  const Table table{
-      .ordinary_bytes = properties.index_size + static_cast<uint64_t>(filter_bytes),
-      .resident_bytes = properties.filter_size +
-                        (paged ? properties.top_level_index_size : properties.index_size),
-      .paged = paged,
-      .filtered = properties.filter_size != 0};
-  if (!tables_.emplace(IndexedFileName(path), table).second) return;
-  ordinary_bytes_ += table.ordinary_bytes;
-  resident_bytes_ += table.resident_bytes;
-  if (paged) ++paged_tables_;
-}
-
-const IndexMemory::Table* IndexMemory::Find(const rocksdb::LiveFileMetaData& file) const {
-  const auto found = tables_.find(file.relative_filename);
-  return found != tables_.end() ? &found->second : nullptr;
-}
-
-void IndexMemory::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
-  if (!info.status.ok() || info.file_size == 0 || !IsCompactedFamily(info.cf_name)) return;
-  const MutexLock lock(mutex_);
-  Add(info.file_path, info.table_properties);
-}
-
-// A compaction may have removed the table before this is reported.
-void IndexMemory::OnExternalFileIngested(rocksdb::DB* database,
-                                         const rocksdb::ExternalFileIngestionInfo& info) {
-  if (!IsCompactedFamily(info.cf_name)) return;
-  const MutexLock lock(mutex_);
-  if (database->GetEnv()->FileExists(info.internal_file_path).IsNotFound()) return;
-  Add(info.internal_file_path, info.table_properties);
-  RequestReview();
-}
-
-void IndexMemory::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
-  const MutexLock lock(mutex_);
-  const auto found = tables_.find(IndexedFileName(info.file_path));
-  if (found == tables_.end()) return;
-  const Table& table = found->second;
-  HF_CHECK(table.ordinary_bytes <= ordinary_bytes_ && table.resident_bytes <= resident_bytes_);
-  ordinary_bytes_ -= table.ordinary_bytes;
-  resident_bytes_ -= table.resident_bytes;
-  if (table.paged) --paged_tables_;
-  tables_.erase(found);
-  RequestReview();
+uint64_t IndexMemory::OrdinaryBytes(const TableContents& contents) const {
+  const double filter_bytes = static_cast<double>(contents.filterable_entries) * filter_bits_ / 8;
+  return std::max(contents.index_bytes + static_cast<uint64_t>(filter_bytes),
+                  contents.resident_bytes);
 }
 
 void IndexMemory::RequestReview() {
-  if (std::max(ordinary_bytes_, resident_bytes_) <= share_) {
+  if (OrdinaryBytes(catalog_.ContentsOfFiles()) <= share_) {
     first_unfiltered_->store(kAllLevelsFiltered);
     return;
   }
@@ -158,11 +110,15 @@ void IndexMemory::Review(rocksdb::DB& database) {
   using Clock = std::chrono::steady_clock;
   constexpr std::chrono::seconds kLongestPause{3600};
   LiveTables live;
-  database.GetLiveFilesMetaData(&live);
+  for (size_t index = 0; index < kFamilies; ++index) {
+    const auto family = static_cast<Family>(index);
+    for (const auto list = catalog_.Of(family); const TableCatalog::Table& table : list->tables)
+      live.push_back({table, family});
+  }
   ChooseLayout(live);
-  const rocksdb::LiveFileMetaData* file = TableToRewrite(live);
-  if (file == nullptr || Clock::now() < retry_at_) return;
-  retry_pause_ = Rewrite(database, *file)
+  const LiveTable* table = TableToRewrite(live);
+  if (table == nullptr || Clock::now() < retry_at_) return;
+  retry_pause_ = Rewrite(database, *table)
                      ? std::chrono::seconds(0)
                      : std::min(2 * retry_pause_ + std::chrono::seconds(1), kLongestPause);
   retry_at_ = Clock::now() + retry_pause_;
@@ -173,10 +129,7 @@ void IndexMemory::Review(rocksdb::DB& database) {
 void IndexMemory::ChooseLayout(const LiveTables& live) {
   const MutexLock lock(mutex_);
   std::map<int, uint64_t> bytes_by_level;
-  for (const rocksdb::LiveFileMetaData& file : live) {
-    if (const Table* table = Find(file))
-      bytes_by_level[file.level] += std::max(table->ordinary_bytes, table->resident_bytes);
-  }
+  for (const LiveTable& table : live) bytes_by_level[table.level] += OrdinaryBytes(table.contents);
   uint64_t bytes = 0;
   int first = kAllLevelsFiltered;
   for (const auto& [level, level_bytes] : bytes_by_level) {
@@ -187,38 +140,36 @@ void IndexMemory::ChooseLayout(const LiveTables& live) {
 }
 
 // Returns null if the tables fit, or if no rewrite would help now.
-const rocksdb::LiveFileMetaData* IndexMemory::TableToRewrite(const LiveTables& live) const {
+const IndexMemory::LiveTable* IndexMemory::TableToRewrite(const LiveTables& live) const {
   const MutexLock lock(mutex_);
   uint64_t resident_bytes = 0;
-  const rocksdb::LiveFileMetaData* best = nullptr;
+  const LiveTable* best = nullptr;
   std::pair<int, uint64_t> best_rank;
-  for (const rocksdb::LiveFileMetaData& file : live) {
-    const Table* table = Find(file);
-    if (table == nullptr) continue;
-    resident_bytes += table->resident_bytes;
-    const bool shrinks = table->filtered && file.level >= first_unfiltered_->load();
-    const std::pair rank(file.level, table->resident_bytes);
-    if (!shrinks || file.being_compacted || rank <= best_rank) continue;
-    best = &file;
+  for (const LiveTable& table : live) {
+    resident_bytes += table.contents.resident_bytes;
+    const bool shrinks =
+        table.contents.shrinkable_tables != 0 && table.level >= first_unfiltered_->load();
+    const std::pair rank(table.level, table.contents.resident_bytes);
+    if (!shrinks || table.is_compacting || rank <= best_rank) continue;
+    best = &table;
     best_rank = rank;
   }
   return resident_bytes > share_ ? best : nullptr;
 }
 
 // Returns false if the table was read in vain. A table that is busy or lacks room costs nothing.
-bool IndexMemory::Rewrite(rocksdb::DB& database, const rocksdb::LiveFileMetaData& file) const {
+bool IndexMemory::Rewrite(rocksdb::DB& database, const LiveTable& table) const {
   // The checkpoint keeps the old table, and the last of the disk is needed to delete data.
   constexpr uint64_t kRoomPerTableByte = 8;
   uint64_t room = 0;
-  if (!database.GetEnv()->GetFreeSpace(file.directory, &room).ok() ||
-      room < file.size * kRoomPerTableByte)
+  if (!database.GetEnv()->GetFreeSpace(database.GetName(), &room).ok() ||
+      room < table.bytes * kRoomPerTableByte)
     return true;
-  const auto family =
-      std::ranges::find(families_, file.column_family_name, &rocksdb::ColumnFamilyHandle::GetName);
-  HF_CHECK(family != families_.end());
+  HF_CHECK(table.family < families_.size());
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // This selects the level's own.
-  const rocksdb::Status status = database.CompactFiles(options, *family, {file.name}, file.level);
+  const rocksdb::Status status = database.CompactFiles(
+      options, families_[table.family], {fmt::format("/{:06}.sst", table.number)}, table.level);
   return status.ok() || status.IsAborted() || status.IsInvalidArgument();
 }
 

@@ -53,7 +53,8 @@ class PagedLayoutFactory final : public rocksdb::TableFactory {
     rocksdb::BlockBasedTableOptions paged = TableOptionsOfFactory(*ordinary_);
     paged.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     paged.metadata_block_size = kIndexPartitionBytes;
-    paged.filter_policy = std::make_shared<UpperLevelFilters>(paged.filter_policy, first_);
+    if (paged.filter_policy != nullptr)
+      paged.filter_policy = std::make_shared<UpperLevelFilters>(paged.filter_policy, first_);
     paged_.reset(rocksdb::NewBlockBasedTableFactory(paged));
   }
 
@@ -92,6 +93,12 @@ std::shared_ptr<rocksdb::TableFactory> WithPagedLayout(
     std::shared_ptr<rocksdb::TableFactory> ordinary,
     std::shared_ptr<const FirstUnfilteredLevel> first) {
   return std::make_shared<PagedLayoutFactory>(std::move(ordinary), std::move(first));
+}
+
+std::shared_ptr<rocksdb::TableFactory> WithoutFilters(const rocksdb::TableFactory& ordinary) {
+  rocksdb::BlockBasedTableOptions options = TableOptionsOfFactory(ordinary);
+  options.filter_policy.reset();
+  return std::shared_ptr<rocksdb::TableFactory>(rocksdb::NewBlockBasedTableFactory(options));
 }
 
 // A cache without capacity keeps a block only while a reader uses it.

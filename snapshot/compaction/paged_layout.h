@@ -31,4 +31,7 @@ std::shared_ptr<rocksdb::TableFactory> WithPagedLayout(
 // that of `ordinary`. It suits tables that are seldom read through RocksDB.
 std::shared_ptr<rocksdb::TableFactory> WithIndexOnDemand(const rocksdb::TableFactory& ordinary);
 
+// The result writes no filters, and does not load those that a table has.
+std::shared_ptr<rocksdb::TableFactory> WithoutFilters(const rocksdb::TableFactory& ordinary);
+
 }  // namespace holdfast::snapshot

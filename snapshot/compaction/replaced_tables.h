@@ -7,7 +7,9 @@
 
 #include <atomic>
 #include <cstdint>
-#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
 
 #include "engine/support/mutex.h"
 
@@ -15,7 +17,8 @@ namespace holdfast::snapshot {
 
 class ReplacedTables {
  public:
-  using Tables = std::map<uint64_t, uint64_t>;  // It maps the number of a file to its size.
+  // Each pair has the number of a file and its size. The numbers ascend.
+  using Tables = std::vector<std::pair<uint64_t, uint64_t>>;
 
   static constexpr uint64_t kLeastBytes = uint64_t{16} << 20;
   static constexpr int kQuietLooks = 3;
@@ -23,14 +26,18 @@ class ReplacedTables {
   void NoteCheckpoint(Tables linked);
   // Call it about once a second. While the tier is `busy`, more tables are going to be replaced.
   // Returns true once in each quiet period, one look before the checkpoint can count as stale.
-  bool Look(Tables live, bool busy);
+  // `live` may be nullopt if the tables are those of the last look.
+  bool Look(std::optional<Tables> live, bool busy);
   // It does not block.
   bool CheckpointIsStale() const { return stale_.load(); }
 
  private:
+  void Compare() HF_REQUIRES(mutex_);
+
   Mutex mutex_;
   Tables linked_ HF_GUARDED_BY(mutex_);
   Tables live_ HF_GUARDED_BY(mutex_);
+  bool has_replaced_much_ HF_GUARDED_BY(mutex_) = false;
   int quiet_looks_ HF_GUARDED_BY(mutex_) = 0;
   std::atomic<bool> stale_{false};
 };

@@ -9,7 +9,7 @@ namespace holdfast::snapshot {
 
 void BackgroundErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                          rocksdb::Status* error) {
-  if (reason != rocksdb::BackgroundErrorReason::kCompaction || error->IsNoSpace()) return;
+  if (reason != rocksdb::BackgroundErrorReason::kCompaction) return;
   if (const Status failed = FromRocks(*error, "compacting cold rows"); !failed)
     Note(failed.error());
   *error = rocksdb::Status::OK();

@@ -1,8 +1,8 @@
 // Handles the errors for which no caller waits. RocksDB would close the database permanently after
 // most errors of a compaction, even after a single failed read. But a failed compaction has changed
 // nothing, and is tried again after a second. So the database stays open, and callers can ask this
-// class whether there is damage. Only a full disk is left to RocksDB, which goes on ingesting files
-// and delays compactions until there is free space.
+// class whether there is damage. A full disk is not left to RocksDB either, because the thread of
+// its recovery races with Close. FreeSpaceCheck delays the compactions instead.
 //
 // It also collects the suspects, which are the tables that TableRepairs has to examine, and the
 // values in which a read of a page has met damage.
@@ -31,6 +31,10 @@ class BackgroundErrors final : public rocksdb::EventListener {
 
   const char* Name() const override { return "holdfast::BackgroundErrors"; }
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status,
+                            bool* recovers) override {
+    *recovers = false;
+  }
 
   // Only damage is kept, because what failed is tried again. A table that the error names becomes a
   // suspect after a read error too.

@@ -128,7 +128,8 @@ class EnvWithOwnThreads final : public rocksdb::EnvWrapper {
                 void (*dropped)(void*)) override {
     Of(priority).Add({run, argument, tag, dropped, cpu_ns_});
   }
-  void WaitForJoin() override {  // for jobs: RocksDB starts no other threads
+  // It waits for the jobs. BackgroundErrors keeps RocksDB from starting a thread for a recovery.
+  void WaitForJoin() override {
     for (Workers& workers : workers_) workers.AwaitRest();
   }
   int UnSchedule(void* tag, Priority priority) override { return Of(priority).Drop(tag); }

@@ -11,6 +11,7 @@
 #include "holdfast/check.h"
 #include "snapshot/env/cached_reads.h"
 #include "snapshot/env/landing_files.h"
+#include "snapshot/env/table_catalog.h"
 #include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
@@ -98,11 +99,7 @@ std::unexpected<Error> RocksHandles::NotTheValue(const ColdHeader& header,
                                header.value_id, wanted));
 }
 
-uint64_t RocksHandles::DiskBytes(Family which) const {
-  uint64_t bytes = 0;
-  HF_CHECK(db->GetIntProperty(family(which), "rocksdb.live-sst-files-size", &bytes));
-  return bytes;
-}
+uint64_t RocksHandles::DiskBytes(Family which) const { return catalog->DiskBytes(which); }
 
 uint64_t RocksHandles::BytesBetween(Family which, std::string_view from,
                                     std::string_view end) const {

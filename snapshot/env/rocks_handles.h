@@ -25,6 +25,8 @@
 
 namespace holdfast::snapshot {
 
+class TableCatalog;
+
 rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path);
 
 struct RocksHandles {
@@ -64,6 +66,7 @@ struct RocksHandles {
   rocksdb::Options options;
   rocksdb::Options landing;  // These options are for the files that land.
   std::shared_ptr<BackgroundErrors> errors;
+  std::shared_ptr<TableCatalog> catalog;
   rocksdb::DB* db = nullptr;  // TierDatabase owns it. It is null until the database is open.
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families{};
   std::atomic<uint64_t> next_file{1};

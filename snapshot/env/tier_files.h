@@ -22,8 +22,11 @@ class MemoryFiles;
 std::unique_ptr<rocksdb::Env> TierEnv(const std::shared_ptr<rocksdb::FileSystem>& disk,
                                       std::shared_ptr<MemoryFiles> notes);
 
+// Stored on disk. TableScrub keeps its progress in this file of the tier's directory.
+inline constexpr char kScrubOrderFile[] = "SCRUB";
+
 // Makes the directory, or removes the files that lie there, also notes: 0.1.0 kept them on the
-// disk.
+// disk. Only the file of the scrub stays.
 Status EmptyTierDirectory(rocksdb::FileSystem& disk, const std::string& directory);
 
 // Puts into an empty tier what a checkpoint has of RocksDB's.

@@ -18,6 +18,9 @@ enum Family : size_t { kRows, kChunks, kExpiries, kReferences, kFamilies };
 inline constexpr std::array<const char*, kFamilies> kFamilyNames = {"default", "chunks", "expiries",
                                                                     "references"};
 
+// Expiry hints are read in order. Only those of very long names are ever looked up.
+constexpr bool HasFilters(Family family) { return family != kExpiries; }
+
 // Returns the value as 8 big-endian bytes, followed by `rest`.
 std::string BigEndianKey(uint64_t value, std::string_view rest = {});
 // Returns the number in the first 8 bytes.

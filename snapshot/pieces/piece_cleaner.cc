@@ -18,6 +18,7 @@ namespace {
 
 // A job of this size takes about a tenth of a second, and cannot be interrupted.
 constexpr uint64_t kLargestPieceTableBytes = uint64_t{16} << 20;
+constexpr uint64_t kLargestGrownPieceTableBytes = uint64_t{128} << 20;
 // A job needs memory for each piece, so a tiny piece counts as if it had this size.
 constexpr uint64_t kLeastCountedPieceBytes = 256;
 
@@ -83,7 +84,9 @@ PieceCleaner::PieceCleaner(RocksHandles& rocks, PieceFamily& family,
 
 CleaningRules PieceCleaner::RulesFor(Effort effort) const {
   const uint64_t limited = limited_table_bytes_.load();
-  CleaningRules rules{.table_bytes = limited == 0 ? table_bytes_ : std::min(limited, table_bytes_),
+  const uint64_t usual_bytes = limited == 0 ? table_bytes_ : std::min(limited, table_bytes_);
+  const uint64_t grown_bytes = std::min(grown_table_bytes_.load(), kLargestGrownPieceTableBytes);
+  CleaningRules rules{.table_bytes = std::max(usual_bytes, grown_bytes),
                       .recompress = zstd_ && effort != Effort::kBusy};
   if (effort == Effort::kIdle) rules.least_live_share = kIdleLiveShare;
   if (effort == Effort::kRoom) rules.least_live_share = kRoomLiveShare;
@@ -95,9 +98,10 @@ CleaningRules PieceCleaner::RulesFor(Effort effort) const {
   const bool wasteful =
       static_cast<double>(totals.live_bytes) < overall * static_cast<double>(bytes);
   rules.least_live_share = wasteful ? kBusyOverallLiveShare : kBusyLiveShare;
+  // Tables grow when they are rewritten anyway. Those of the usual size are no reason for a merge.
   rules.most_tables =
       std::clamp<uint64_t>(tables_.most_open_files() / 2, kFewSmallTables, kManySmallTables) +
-      totals.bytes / rules.table_bytes;
+      totals.bytes / usual_bytes;
   return rules;
 }
 
@@ -168,7 +172,7 @@ Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between) 
     if (worked && between) HF_TRY_STATUS(between());
   }
   for (const auto all = tables_.All(); const PieceTables::Table& table : *all) {
-    if (table->last() <= last_number) table->Settle();
+    if (table->last() <= last_number) tables_.Settle(*table);
   }
   return {};
 }
@@ -228,7 +232,7 @@ Result<bool> PieceCleaner::RewriteSome(Tables tables, std::span<const PieceTable
   return true;
 }
 
-// A job that cannot fit is not begun, because RocksDB would pause all compactions when it fails.
+// A job that cannot fit is not begun, because it would fill the disk before it fails.
 Status PieceCleaner::RunJob(Tables tables, bool recompress, Effort effort, Clock::time_point now) {
   uint64_t bytes = 0;
   for (const PieceTables::Table& table : tables) bytes += table->LiveBytes();
@@ -261,7 +265,7 @@ Status PieceCleaner::Rewrite(Tables tables, bool recompress, Effort effort) {
   if (!written) return std::unexpected(written.error());
   const PieceTables::Table& table = *written;
   const bool settled = effort != Effort::kBusy || std::ranges::all_of(tables, &PieceTable::settled);
-  if (table != nullptr && settled) table->Settle();
+  if (table != nullptr && settled) tables_.Settle(*table);
   return {};
 }
 

@@ -57,6 +57,8 @@ class PieceCleaner {
 
   // The tables that it writes get about this size. 0 restores the default.
   void SetTableBytes(uint64_t bytes) { limited_table_bytes_.store(bytes); }
+  // In a large tier, jobs may write tables of this size instead. 0 means that the tier is small.
+  void SetGrownTableBytes(uint64_t bytes) { grown_table_bytes_.store(bytes); }
   bool HasDiskLimit() const { return limited_table_bytes_.load() != 0; }
   // A landing has found the disk full. TakeRoomRequest returns true once for that.
   void RequestRoom() { room_requested_.store(true); }
@@ -102,6 +104,7 @@ class PieceCleaner {
   const uint64_t table_bytes_;
   const bool zstd_;
   std::atomic<uint64_t> limited_table_bytes_{0};
+  std::atomic<uint64_t> grown_table_bytes_{0};
   std::atomic<bool> room_requested_{false};
   std::atomic<bool> idle_and_clean_{false};
   std::atomic<bool> waits_for_checkpoint_{false};

@@ -40,17 +40,6 @@ rocksdb::Options OptionsForPieces(rocksdb::Options options) {
   return options;
 }
 
-// Direct reads have files of their own, which come out of RocksDB's limit.
-size_t TakeOpenFiles(int& most_files) {
-  constexpr int kLeastForRocks = 20;  // RocksDB raises a lower limit to this, and uses about 16.
-  constexpr int kLeastForPieces = 4;
-  if (most_files == -1) return SIZE_MAX;
-  HF_CHECK(most_files > 0);
-  const int taken = std::max(kLeastForPieces, (most_files - kLeastForRocks) / 2);
-  most_files = std::max(kLeastForRocks, most_files - taken);
-  return static_cast<size_t>(taken);
-}
-
 // The result shares the memory of the properties. It is empty if they have no summary.
 std::shared_ptr<const std::string> SummaryIn(
     const std::shared_ptr<const rocksdb::TableProperties>& properties) {
@@ -150,11 +139,13 @@ class PieceFamily::Filter final : public rocksdb::CompactionFilter {
   Job* job_ = nullptr;
 };
 
-PieceFamily::PieceFamily(rocksdb::Options& database, RecordCompressor& compressor)
+PieceFamily::PieceFamily(rocksdb::Options& database, RecordCompressor& compressor,
+                         int most_open_files)
     : compressor_(compressor),
       listener_(std::make_shared<Listener>()),
       filter_(std::make_unique<Filter>(*this)),
-      tables_(database.env->GetFileSystem(), TakeOpenFiles(database.max_open_files)),
+      tables_(database.env->GetFileSystem(),
+              most_open_files == -1 ? SIZE_MAX : static_cast<size_t>(most_open_files)),
       options_(OptionsForPieces(database)) {
   database.listeners.push_back(listener_);
 }
@@ -224,10 +215,12 @@ Result<PieceTables::Table> PieceFamily::Rewrite(std::span<const PieceTables::Tab
   std::vector<uint64_t> live;
   std::vector<std::string> paths;
   double plain_bytes = 0;
+  uint64_t bytes = 0;
   HF_CHECK(db_ != nullptr && !tables.empty());
   for (const PieceTables::Table& table : tables) {
     table->marks().AppendLiveNumbers(live);
     paths.push_back(table->path());
+    bytes += table->bytes();
     plain_bytes += table->marks().LiveShare() * static_cast<double>(table->plain_bytes());
   }
   if (live.empty()) return nullptr;
@@ -243,7 +236,9 @@ Result<PieceTables::Table> PieceFamily::Rewrite(std::span<const PieceTables::Tab
   rocksdb::CompactionOptions how;
   how.compression = rocksdb::kNoCompression;
   std::vector<std::string> written;
+  rewriting_bytes_.store(bytes);
   const rocksdb::Status status = db_->CompactFiles(how, handle_, paths, kPieceLevel, -1, &written);
+  rewriting_bytes_.store(0);
   filter_->Use(nullptr);
   indexes_->Use(nullptr);
   HF_TRY_STATUS(FromRocks(status, "rewriting a table of cold pieces"));
@@ -285,21 +280,6 @@ std::shared_ptr<const std::string> PieceFamily::SharedSummary(const std::string&
   rocksdb::TablePropertiesCollection found;
   if (!db_->GetPropertiesOfTablesInRange(handle_, &range, 1, &found).ok()) return nullptr;
   return found.contains(path) ? SummaryIn(found[path]) : nullptr;
-}
-
-uint64_t PieceFamily::DiskBytes() const {
-  HF_CHECK(db_ != nullptr);
-  uint64_t bytes = 0;
-  HF_CHECK(db_->GetIntProperty(handle_, "rocksdb.live-sst-files-size", &bytes));
-  return bytes;
-}
-
-uint64_t PieceFamily::MemoryBytes() const {
-  uint64_t readers = 0;
-  uint64_t memtables = 0;
-  db_->GetIntProperty(handle_, "rocksdb.estimate-table-readers-mem", &readers);
-  db_->GetIntProperty(handle_, "rocksdb.cur-size-all-mem-tables", &memtables);
-  return readers + memtables + tables_.MemoryBytes();
 }
 
 }  // namespace holdfast::snapshot

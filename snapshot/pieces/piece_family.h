@@ -27,8 +27,9 @@ class PieceFamily {
  public:
   static constexpr char kName[] = "pieces";  // Stored on disk.
 
-  // It adds its listener to the options of the database, and takes a part of their open files.
-  PieceFamily(rocksdb::Options& database, RecordCompressor& compressor);
+  // It adds its listener to the options of the database. Direct reads keep up to
+  // `most_open_files` open, or all of them if that is -1.
+  PieceFamily(rocksdb::Options& database, RecordCompressor& compressor, int most_open_files);
   ~PieceFamily();
   PieceFamily(const PieceFamily&) = delete;
   PieceFamily& operator=(const PieceFamily&) = delete;
@@ -58,8 +59,8 @@ class PieceFamily {
   void Cancel() { cancelled_.store(true); }
   bool cancelled() const { return cancelled_.load(); }
 
-  uint64_t DiskBytes() const;
-  uint64_t MemoryBytes() const;
+  // The input of the running rewrite.
+  uint64_t rewriting_bytes() const { return rewriting_bytes_.load(); }
 
  private:
   class Listener;
@@ -70,6 +71,7 @@ class PieceFamily {
 
   RecordCompressor& compressor_;
   std::atomic<bool> cancelled_{false};
+  std::atomic<uint64_t> rewriting_bytes_{0};
   const std::shared_ptr<Listener> listener_;
   const std::unique_ptr<Filter> filter_;
   const std::shared_ptr<PieceIndexFactory> indexes_ = std::make_shared<PieceIndexFactory>();

@@ -52,7 +52,7 @@ PieceTables::PieceTables(std::shared_ptr<rocksdb::FileSystem> disk, size_t most_
     : disk_(std::move(disk)),
       most_open_files_(most_open_files),
       tables_(std::make_shared<const List>()) {
-  HF_CHECK(disk_ != nullptr && most_open_files_ > 0);
+  HF_CHECK(disk_ != nullptr && most_open_files > 0);
   SetMemoryLimit(0);
 }
 
@@ -74,6 +74,7 @@ void PieceTables::Publish(List tables) {
   const MutexLock lock(mutex_);
   tables_.swap(list);
   last_numbers_.swap(last_numbers);
+  ++changes_;
 }
 
 // RocksDB numbers its files in the order in which they are written.
@@ -168,21 +169,30 @@ PieceTable::File PieceTables::Open(PieceTable& table, bool only_cached) {
   opened->Hint(rocksdb::FSRandomAccessFile::kRandom);
   file = std::move(opened);
   table.SetFile(file, files_opened_.fetch_add(1) + 1);
-  CloseSurplusFiles();
+  if (++maybe_open_files_ > most_open_files()) CloseSurplusFiles();
   return file;
+}
+
+void PieceTables::SetMostOpenFiles(size_t files) {
+  HF_CHECK(files > 0);
+  if (most_open_files_.exchange(files) > files) CloseSurplusFiles();
 }
 
 // It closes an eighth more than it must, so that the sorting is rare.
 void PieceTables::CloseSurplusFiles() {
+  const size_t most = most_open_files();
+  // The count may be too high. It allows for the file of a replacement that is not listed yet.
+  maybe_open_files_.store(1);
   const auto tables = All();
-  if (tables->size() <= most_open_files_) return;
   std::vector<std::pair<uint64_t, PieceTable*>> open;
   for (const Table& table : *tables) {
     if (const auto used_at = table->FileUsedAt()) open.emplace_back(*used_at, table.get());
   }
-  if (open.size() <= most_open_files_) return;
+  const size_t kept = open.size() <= most ? open.size() : most - most / 8;
+  maybe_open_files_ += kept;
+  if (kept == open.size()) return;
   std::ranges::sort(open, {}, &std::pair<uint64_t, PieceTable*>::first);
-  open.resize(open.size() - (most_open_files_ - most_open_files_ / 8));
+  open.resize(open.size() - kept);
   for (const auto& [used_at, table] : open) table->SetFile(nullptr, used_at);
 }
 
@@ -223,13 +233,10 @@ void PieceTables::MarkString(uint64_t value_id) {
   const MutexLock lock(changing_);
   if (const Table table = FirstNotBelow(value_id))
     table->marks().MarkValues(ChunkOwnerOf(value_id), ChunkOwnerOf(value_id) + 1);
+  ++changes_;
 }
 
-bool PieceTables::HasStrings() const {
-  const auto tables = All();
-  return std::ranges::any_of(*tables,
-                             [](const Table& table) { return table->marks().ListsChunks(); });
-}
+bool PieceTables::HasStrings() const { return Sum().string_bytes > 0; }
 
 uint64_t PieceTables::NextValue(uint64_t from) const {
   uint64_t lowest = kChunkOwnerBit;
@@ -255,6 +262,7 @@ void PieceTables::Mark(uint64_t value_id, std::span<const uint64_t> numbers) {
     if (table != nullptr) table->marks().Mark(value_id, {numbers.begin(), end});
     numbers = {end, numbers.end()};
   }
+  ++changes_;
 }
 
 void PieceTables::MarkValues(uint64_t first_id, uint64_t end_id) {
@@ -262,6 +270,12 @@ void PieceTables::MarkValues(uint64_t first_id, uint64_t end_id) {
   const MutexLock lock(changing_);
   const auto tables = All();
   for (const Table& table : *tables) table->marks().MarkValues(first_id, end_id);
+  ++changes_;
+}
+
+void PieceTables::Settle(PieceTable& table) {
+  table.Settle();
+  ++changes_;
 }
 
 void PieceTables::SetMemoryLimit(uint64_t bytes) {
@@ -288,7 +302,13 @@ void PieceTables::NoteCheckpoint() {
   released_bytes_.store(0);
 }
 
+// The memory of a table also changes when RocksDB closes it, which nobody reports.
 PieceTables::Totals PieceTables::Sum() const {
+  constexpr std::chrono::seconds kLifetimeOfTotals{10};
+  const MutexLock lock(totals_mutex_);
+  const auto now = std::chrono::steady_clock::now();
+  const uint64_t changes = changes_.load();
+  if (changes == changes_in_totals_ && now < totals_expire_) return totals_;
   const auto tables = All();
   Totals totals{.tables = tables->size()};
   for (const Table& table : *tables) {
@@ -297,17 +317,17 @@ PieceTables::Totals PieceTables::Sum() const {
     totals.unsettled_bytes += table->UnsettledBytes();
     totals.tolerated_bytes += table->ToleratedBytes();
     if (table->marks().ListsChunks()) totals.string_bytes += table->bytes();
+    totals.largest_bytes = std::max(totals.largest_bytes, table->bytes());
+    totals.memory_bytes += table->MemoryBytes();
   }
   HF_CHECK(totals.live_bytes <= totals.bytes);
   HF_CHECK(totals.tolerated_bytes <= totals.bytes);
+  changes_in_totals_ = changes;
+  totals_expire_ = now + kLifetimeOfTotals;
+  totals_ = totals;
   return totals;
 }
 
-uint64_t PieceTables::MemoryBytes() const {
-  uint64_t bytes = budget_.bytes.load();
-  const auto tables = All();
-  for (const Table& table : *tables) bytes += table->MemoryBytes();
-  return bytes;
-}
+uint64_t PieceTables::MemoryBytes() const { return budget_.bytes.load() + Sum().memory_bytes; }
 
 }  // namespace holdfast::snapshot

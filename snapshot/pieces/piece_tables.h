@@ -8,6 +8,7 @@
 #include <rocksdb/file_system.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -32,6 +33,8 @@ class PieceTables {
     uint64_t unsettled_bytes = 0;
     uint64_t tolerated_bytes = 0;  // These were dead when their tables were settled.
     uint64_t string_bytes = 0;     // The tables that have separate strings take so much.
+    uint64_t largest_bytes = 0;
+    uint64_t memory_bytes = 0;  // This leaves out the offsets.
   };
 
   PieceTables(std::shared_ptr<rocksdb::FileSystem> disk, size_t most_open_files);
@@ -77,6 +80,8 @@ class PieceTables {
   // Marks pieces as dead. The numbers ascend.
   void Mark(uint64_t value_id, std::span<const uint64_t> numbers);
   void MarkValues(uint64_t first_id, uint64_t end_id);
+  // See PieceTable::Settle.
+  void Settle(PieceTable& table);
 
   // The store's memory limit in bytes, or 0. The offsets may take a part of it.
   void SetMemoryLimit(uint64_t bytes);
@@ -86,7 +91,9 @@ class PieceTables {
   void NoteCheckpoint();
   // The size of the tables that only the newest checkpoint still has.
   uint64_t released_bytes() const { return released_bytes_.load(); }
-  size_t most_open_files() const { return most_open_files_; }
+  size_t most_open_files() const { return most_open_files_.load(); }
+  void SetMostOpenFiles(size_t files);
+  // It takes constant time while no table or mark changes.
   Totals Sum() const;
   uint64_t MemoryBytes() const;
 
@@ -97,7 +104,9 @@ class PieceTables {
   void CloseSurplusFiles();
 
   const std::shared_ptr<rocksdb::FileSystem> disk_;
-  const size_t most_open_files_;
+  std::atomic<size_t> most_open_files_;
+  std::atomic<size_t> maybe_open_files_{0};  // It also counts the files of removed tables.
+  std::atomic<uint64_t> changes_{1};  // It is raised after each change that affects the totals.
   OffsetBudget budget_;
   std::atomic<uint64_t> last_number_{0};
   std::atomic<uint64_t> clock_{0};
@@ -107,6 +116,10 @@ class PieceTables {
   mutable Mutex mutex_;
   std::shared_ptr<const List> tables_ HF_GUARDED_BY(mutex_);
   std::vector<uint64_t> last_numbers_ HF_GUARDED_BY(mutex_);  // One for each table.
+  mutable Mutex totals_mutex_;                                // It is taken before `mutex_`.
+  mutable Totals totals_ HF_GUARDED_BY(totals_mutex_);
+  mutable uint64_t changes_in_totals_ HF_GUARDED_BY(totals_mutex_) = 0;
+  mutable std::chrono::steady_clock::time_point totals_expire_ HF_GUARDED_BY(totals_mutex_);
 };
 
 }  // namespace holdfast::snapshot

@@ -2,23 +2,25 @@
 
 #include <fmt/core.h>
 #include <rocksdb/convenience.h>
-#include <rocksdb/metadata.h>
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "snapshot/compaction/compaction_backlog.h"
-#include "snapshot/compaction/table_cuts.h"
+#include "snapshot/compaction/table_sizing.h"
 #include "snapshot/env/cached_reads.h"
 #include "snapshot/env/rocks_checkpoint.h"
+#include "snapshot/env/table_catalog.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/repair/table_repairs.h"
 #include "snapshot/repair/table_scrub.h"
 #include "snapshot/rocks/expiry_index.h"
 #include "snapshot/rocks/landing.h"
+#include "snapshot/rocks/open_file_budget.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_landing.h"
 #include "snapshot/rocks/value_reader.h"
@@ -37,24 +39,25 @@ constexpr uint64_t kLeastDeadBytes = uint64_t{1} << 20;
 constexpr uint64_t kIdleStalePercent = 15;
 
 CompactionBacklog BacklogOfRows(const TierDatabase& database) {
-  rocksdb::ColumnFamilyMetaData metadata;
-  database.db->GetColumnFamilyMetaData(database.family(kRows), &metadata);
-  const rocksdb::LevelMetaData& newest = metadata.levels.front();
-  return {.newest_files = newest.files.size(),
-          .newest_bytes = newest.size,
-          .older_bytes = metadata.size - newest.size};
+  const auto rows = database.catalog->Of(kRows);
+  return {.newest_files = rows->newest.tables,
+          .newest_bytes = rows->newest.bytes,
+          .older_bytes = rows->all.bytes - rows->newest.bytes};
+}
+
+// Returns nullopt if they are those of the last call.
+std::optional<ReplacedTables::Tables> LiveTablesIfChanged(TierDatabase& database) {
+  const uint64_t version = database.catalog->Version();
+  if (database.version_at_last_look.exchange(version) == version) return std::nullopt;
+  return database.LiveTables();
 }
 
 // RocksDB looks for stale rows only when it has many sorted runs, and the spill log makes few. The
 // rows are counted only once after a flush, so an idle store cannot compact again and again.
 bool HasManyStaleRows(TierDatabase& database, const std::function<uint64_t()>& count_keys) {
   const uint64_t flushes = database.spill->Figures().flushes;
-  rocksdb::TablePropertiesCollection tables;
-  if (database.flushes_at_row_count.exchange(flushes) == flushes ||
-      !database.db->GetPropertiesOfAllTables(database.family(kRows), &tables).ok())
-    return false;
-  uint64_t rows = 0;
-  for (const auto& [path, properties] : tables) rows += properties->num_entries;
+  if (database.flushes_at_row_count.exchange(flushes) == flushes) return false;
+  const uint64_t rows = database.catalog->Of(kRows)->all.contents.entries;
   const uint64_t keys = count_keys();
   if (rows <= keys + keys * kIdleStalePercent / 100) return false;
   return database.DiskBytes(kRows) / rows * (rows - keys) >= kLeastDeadBytes;
@@ -158,7 +161,7 @@ bool LiveTier::Congested() const {
   if (database_->piece_cleaner->Congested()) return true;
   const uint64_t files = database_->NewestFiles();
   if (database_->merge_mode.merges_little()) return files > kMostUnmergedFiles;
-  if (files <= CompactionBacklog::kMostLargeFiles) return false;  // Listing the tables is slow.
+  if (files <= CompactionBacklog::kMostLargeFiles) return false;
   return files > CompactionBacklog::kMostFiles || BacklogOfRows(*database_).IsTooLong();
 }
 
@@ -252,6 +255,7 @@ void LiveTier::SetMemoryLimit(uint64_t bytes) {
   database_->piece_family->tables().SetMemoryLimit(bytes);
   database_->index_memory->SetMemoryLimit(bytes);
   database_->hint_buffer.SetMemoryLimit(bytes);
+  database_->table_sizing->SetMemoryLimit(bytes);
 }
 
 void LiveTier::Freeze() {
@@ -308,13 +312,15 @@ uint64_t LiveTier::ValuesFreed() const { return database_->values_freed.load(); 
 uint64_t LiveTier::ValuesReleased() const { return database_->pieces->Releases(); }
 
 void LiveTier::CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys) {
-  database_->row_compression->SetBytesOutsideRows(database_->piece_family->DiskBytes() +
-                                                  database_->DiskBytes(kChunks));
+  database_->table_sizing->Update();
+  database_->open_files->Rebalance();
+  database_->row_compression->SetBytesOutsideRows(
+      database_->catalog->DiskBytes(TableCatalog::kPieces) + database_->DiskBytes(kChunks));
   bool rewrites_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
   uint64_t compactions = 0;
   database_->db->GetIntProperty("rocksdb.num-running-compactions", &compactions);
   const bool busy = rewrites_rows || compactions > 0 || database_->spill->View() != nullptr;
-  if (database_->replaced_tables.Look(database_->LiveTables(), busy) && count_keys)
+  if (database_->replaced_tables.Look(LiveTablesIfChanged(*database_), busy) && count_keys)
     rewrites_rows = HasManyStaleRows(*database_, count_keys);
   if (database_->compacts_piecewise.load()) return;
   if (needs_room) database_->piece_cleaner->RequestRoom();
@@ -338,24 +344,22 @@ void LiveTier::Cancel() {
   database_->limiter->LetGo();
 }
 
-void LiveTier::SetTableBytes(uint64_t bytes) {
-  database_->cuts->SetTableBytes(bytes);
-  database_->piece_cleaner->SetTableBytes(bytes);
-  database_->spill->sizes().SetTableBytes(bytes);
+void LiveTier::SetTableBytes(uint64_t bytes) { database_->table_sizing->SetLimitedBytes(bytes); }
+
+bool LiveTier::IsFinishedTable(std::string_view name) const {
+  return database_->catalog->IsFinished(name);
 }
 
 LiveTierLayout LiveTier::Layout() const {
   LiveTierLayout layout;
   layout.bytes = layout.unmerged_bytes = database_->spill->Figures().disk_bytes;
   for (size_t family = 0; family < kFamilies; ++family) {
-    rocksdb::ColumnFamilyMetaData metadata;
-    database_->db->GetColumnFamilyMetaData(database_->families[family], &metadata);
-    HF_CHECK(metadata.levels.size() == kBottomLevel + 1);
-    layout.bytes += metadata.size;
-    layout.unmerged_bytes += metadata.size - metadata.levels.back().size;
-    if (family == kExpiries) layout.hint_bytes = metadata.size;
+    const auto tables = database_->catalog->Of(static_cast<Family>(family));
+    layout.bytes += tables->all.bytes;
+    layout.unmerged_bytes += tables->all.bytes - tables->bottom.bytes;
+    if (family == kExpiries) layout.hint_bytes = tables->all.bytes;
   }
-  const uint64_t piece_bytes = database_->piece_family->DiskBytes();
+  const uint64_t piece_bytes = database_->catalog->DiskBytes(TableCatalog::kPieces);
   const PieceTables::Totals pieces = database_->piece_family->tables().Sum();
   layout.bytes += piece_bytes;
   layout.piece_bytes = piece_bytes;
@@ -383,24 +387,15 @@ LiveTierFigures LiveTier::Figures() const {
   figures.spill_log = database_->spill->Figures();
   figures.memory_bytes = figures.spill_log.memory_bytes;
   figures.disk_bytes = figures.spill_log.disk_bytes;
-  for (rocksdb::ColumnFamilyHandle* family : database_->families) {
-    const auto property = [&](const char* name) {
-      uint64_t value = 0;
-      database_->db->GetIntProperty(family, name, &value);
-      return value;
-    };
-    figures.memory_bytes += property("rocksdb.estimate-table-readers-mem");
-    figures.memory_bytes += property("rocksdb.cur-size-all-mem-tables");
-  }
-  for (size_t family = 0; family < kFamilies; ++family)
-    figures.disk_bytes += database_->DiskBytes(static_cast<Family>(family));
+  figures.memory_bytes += database_->catalog->ReaderBytes();
+  for (size_t family = 0; family <= TableCatalog::kPieces; ++family)
+    figures.disk_bytes += database_->catalog->DiskBytes(family);
   figures.memory_bytes += database_->notes->MemoryBytes() + database_->garbage->MemoryBytes();
   figures.memory_bytes +=
       database_->codec->MemoryBytes() + database_->index_memory->ReservedBytes();
-  figures.disk_bytes += database_->piece_family->DiskBytes();
   figures.memory_bytes += database_->hint_buffer.MemoryBytes();
   figures.memory_bytes +=
-      database_->piece_family->MemoryBytes() + database_->known_references.MemoryBytes();
+      database_->piece_family->tables().MemoryBytes() + database_->known_references.MemoryBytes();
   figures.pieces_read = database_->pieces->pieces_read();
   figures.piece_bytes_read = database_->pieces->bytes_read();
   figures.piece_bytes_landed = database_->piece_bytes_landed.load();

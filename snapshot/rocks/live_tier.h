@@ -156,13 +156,14 @@ class LiveTier {
   // Where what was dropped and freed takes more room than may be stale, what is left is written
   // again, by a thread of the tier's; `needs_room`: be it little. Not if there is no room for that.
   // When the tier has become idle, it also compacts if it has many more rows than `count_keys`
-  // says.
+  // says. It also adapts the size of new tables and the shares of open files to the tier.
   void CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys = nullptr);
   // Writes all rows again, so that what was erased takes no room any more. Beside everything else;
   // as long as that takes, or until Cancel, which is for good.
   Status Compact();
   void Cancel();
   // Compactions write tables of about this size into the lowest levels. 0 restores the default.
+  // A tier that would then have too many tables writes larger ones.
   void SetTableBytes(uint64_t bytes);
   // What compactions may write; 0: no limit, as at first. Landings do not count.
   void SetCompactionRate(uint64_t bytes_per_s);
@@ -201,6 +202,9 @@ class LiveTier {
   uint64_t PieceBytesLanded() const;
   uint64_t PieceBytesRead() const;
   LiveTierLayout Layout() const;
+  // Returns true if the file with this name in the tier's directory is a table that will not
+  // change.
+  bool IsFinishedTable(std::string_view name) const;
 
  private:
   friend class DamageContainment;

@@ -5,9 +5,7 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
-#include <map>
 #include <numeric>
 #include <optional>
 #include <span>
@@ -17,7 +15,9 @@
 
 #include "holdfast/check.h"
 #include "snapshot/compaction/table_cuts.h"
+#include "snapshot/env/table_catalog.h"
 #include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/pieces/piece_family.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
 
@@ -125,9 +125,7 @@ Status MergeTables(TierDatabase& database, rocksdb::ColumnFamilyHandle* family,
   HF_CHECK(!tables.empty() && level > 0 && level <= kBottomLevel);
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // use the level's own
-  database.piecewise_thread.store(std::this_thread::get_id());
   const rocksdb::Status status = database.db->CompactFiles(options, family, tables, level);
-  database.piecewise_thread.store({});
   if (status.IsAborted() || status.IsInvalidArgument())
     return MakeError(ErrorCode::kBusy, status.ToString());
   return FromRocks(status, "compacting the cold tier");
@@ -140,30 +138,20 @@ bool TablesWereBusy(const Status& merged) {
 }  // namespace
 
 PiecewiseCompaction::Tables PiecewiseCompaction::TablesOf(const LiveTier& tier) {
-  std::vector<rocksdb::LiveFileMetaData> all;
-  tier.database_->db->GetLiveFilesMetaData(&all);
-  Tables tables;
-  for (const rocksdb::LiveFileMetaData& table : all) {
-    tables.largest_bytes = std::max(tables.largest_bytes, table.size);
-    if (table.being_compacted) tables.compacting_bytes += table.size;
+  PieceFamily& pieces = *tier.database_->piece_family;
+  Tables tables{.largest_bytes = pieces.tables().Sum().largest_bytes,
+                .compacting_bytes = pieces.rewriting_bytes()};
+  for (size_t family = 0; family < kFamilies; ++family) {
+    const auto list = tier.database_->catalog->Of(static_cast<Family>(family));
+    tables.largest_bytes = std::max(tables.largest_bytes, list->largest_bytes);
+    tables.compacting_bytes += list->compacting_bytes;
   }
   return tables;
 }
 
 PiecewiseCompaction::BottomRows PiecewiseCompaction::BottomRowsOf(const LiveTier& tier) {
-  rocksdb::DB& database = *tier.database_->db;
-  rocksdb::ColumnFamilyHandle* family = tier.database_->families[kRows];
-  std::map<std::string, std::string> properties;
-  if (!database.GetMapProperty(
-          family,
-          rocksdb::DB::Properties::kAggregatedTablePropertiesAtLevel + std::to_string(kBottomLevel),
-          &properties))
-    return {};
-  const std::string& entries = properties["num_entries"];
-  HF_DCHECK(!entries.empty());
-  BottomRows rows{.bytes = LevelsOf(database, family)[kBottomLevel].size};
-  std::from_chars(entries.data(), entries.data() + entries.size(), rows.count);
-  return rows;
+  const auto rows = tier.database_->catalog->Of(kRows);
+  return {.count = rows->bottom.contents.entries, .bytes = rows->bottom.bytes};
 }
 
 PiecewiseCompaction::PiecewiseCompaction(LiveTier& tier, MakeRoom make_room)

@@ -40,8 +40,7 @@ class PiecewiseCompaction {
     uint64_t count = 0;
     uint64_t bytes = 0;
   };
-  // Any thread may call these two at any time. The second reports no rows if it cannot read a
-  // table.
+  // Any thread may call these two at any time.
   static Tables TablesOf(const LiveTier& tier);
   static BottomRows BottomRowsOf(const LiveTier& tier);
 

@@ -5,23 +5,28 @@
 #include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/metadata.h>
-#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/compaction/compaction_backlog.h"
+#include "snapshot/compaction/free_space_check.h"
+#include "snapshot/compaction/table_sizing.h"
 #include "snapshot/compression/row_table.h"
 #include "snapshot/env/cached_reads.h"
 #include "snapshot/env/own_threads.h"
+#include "snapshot/env/table_catalog.h"
+#include "snapshot/env/table_files.h"
 #include "snapshot/env/tier_files.h"
 #include "snapshot/pieces/chunk_tree.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/repair/table_repairs.h"
+#include "snapshot/rocks/open_file_budget.h"
 #include "snapshot/rocks/table_counters.h"
 #include "snapshot/rows/row_store.h"
 #include "snapshot/rows/spill_log.h"
@@ -40,10 +45,6 @@ constexpr size_t kBlockBytes = size_t{4} << 10;
 // An index stores one key in so many whole, and the others as differences. The keys of neighbouring
 // pieces differ only in their last bytes, and the indexes count towards `maxmemory`.
 constexpr int kIndexRestartInterval = 8;
-// RocksDB's manifest also lists all past tables, until it reaches this size and is rewritten. It is
-// kept in memory, and each checkpoint has two copies, which must fit into the reserve of a full
-// disk. A tier with hundreds of tables exceeds this size, and rewrites it with each change.
-constexpr uint64_t kManifestBytes = uint64_t{64} << 10;
 constexpr size_t kReadingAheadBytes = size_t{2} << 20;
 // Without it, a compaction makes a system call for each block.
 constexpr size_t kCompactionAheadBytes = size_t{64} << 10;
@@ -67,8 +68,7 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   made.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   made.create_if_missing = true;
   made.create_missing_column_families = true;
-  HF_CHECK(options.open_tables == -1 || options.open_tables > 0);
-  made.max_open_files = options.open_tables;
+  made.max_open_files = OpenFileShares::For(options.open_tables, 0, 0).rocks;
   made.table_cache_numshardbits = 4;  // each has room for one at least
   made.max_background_jobs = options.background_jobs;
   // Rows land in files that span all keys, so levels would write each row again and again: three
@@ -99,7 +99,6 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
 #if ROCKSDB_MAJOR > 8 || (ROCKSDB_MAJOR == 8 && ROCKSDB_MINOR >= 5)
   made.compaction_verify_record_count = false;
 #endif
-  made.max_manifest_file_size = kManifestBytes;
   return made;
 }
 
@@ -121,36 +120,21 @@ size_t ReadAheadForEachRun(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family)
   return std::min(kReadingAheadBytes, kAllRunsBytes / std::max<size_t>(runs, 1));
 }
 
-// After it has met a full disk, RocksDB refuses a compaction unless twice its input is free. The
-// output is no larger than the input, and only a compaction can free the disk then. A step of the
-// piecewise compaction is never refused, because its input may be nearly all garbage.
-class DiskWithOverstatedRoom final : public rocksdb::FileSystemWrapper {
- public:
-  explicit DiskWithOverstatedRoom(const TierDatabase& database)
-      : FileSystemWrapper(database.env->GetFileSystem()), database_(database) {}
-
-  const char* Name() const override { return "holdfast::DiskWithOverstatedRoom"; }
-
-  rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions& options,
-                                 uint64_t* bytes, rocksdb::IODebugContext* debug) override {
-    rocksdb::IOStatus status = target()->GetFreeSpace(path, options, bytes, debug);
-    if (status.ok()) *bytes = 2 * std::min(*bytes, UINT64_MAX / 2);
-    if (std::this_thread::get_id() == database_.piecewise_thread.load()) *bytes = UINT64_MAX;
-    return status;
+// RocksDB's manifest also lists all past tables, until it reaches the size that this returns and is
+// rewritten. With a limit below the size of the live tables' entries, each change rewrites it. But
+// it is kept in memory, and each checkpoint has two copies, which must fit into the reserve of a
+// full disk. RocksDB cannot change the limit while it is open.
+uint64_t ManifestLimitFor(rocksdb::Env& env, const std::string& directory,
+                          std::span<const std::string> names) {
+  constexpr uint64_t kLeastBytes = uint64_t{64} << 10;
+  // An entry takes about a quarter of this, unless its keys are long.
+  constexpr uint64_t kMostBytesPerTable = 640;
+  uint64_t present_bytes = 0;
+  for (const std::string& name : names) {
+    if (name.starts_with("MANIFEST-"))
+      env.GetFileSize(fmt::format("{}/{}", directory, name), &present_bytes).PermitUncheckedError();
   }
-
- private:
-  const TierDatabase& database_;
-};
-
-std::shared_ptr<rocksdb::SstFileManager> FileManagerFor(const TierDatabase& database) {
-  std::shared_ptr<rocksdb::SstFileManager> manager(rocksdb::NewSstFileManager(
-      database.env.get(), std::make_shared<DiskWithOverstatedRoom>(database), nullptr, "", 0,
-      /*delete_existing_trash=*/false, nullptr, /*max_trash_db_ratio=*/0.25,
-      /*bytes_max_delete_chunk=*/0));
-  // With 0, RocksDB would also want room for a write buffer, which the tier does not use.
-  manager->SetCompactionBufferSize(1);
-  return manager;
+  return std::max(kLeastBytes, std::min(3 * present_bytes, names.size() * kMostBytesPerTable));
 }
 
 }  // namespace
@@ -196,8 +180,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
   rocksdb::Options rows = OptionsForRows(options);
   if (row_compression != nullptr) rows = row_compression->Configured(std::move(rows));
   descriptors[kRows].options = rocksdb::ColumnFamilyOptions(rows);
-  for (rocksdb::ColumnFamilyDescriptor& descriptor : descriptors) {
-    auto& factory = descriptor.options.table_factory;
+  for (size_t which = 0; which < kFamilies; ++which) {
+    auto& factory = descriptors[which].options.table_factory;
+    if (!HasFilters(static_cast<Family>(which))) factory = WithoutFilters(*factory);
     if (index_memory != nullptr) factory = index_memory->Configured(factory);
   }
   // Pieces are found through their own offsets, so RocksDB's index of them is seldom needed.
@@ -221,6 +206,7 @@ Status TierDatabase::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
   owned_db.reset(opened);
   db = opened;
   std::copy_n(handles.begin(), kFamilies, families.begin());
+  catalog->Attach(*db, handles);
   return handles.size() == kFamilies ? Status() : piece_family->Attach(*db, handles.back());
 }
 
@@ -235,42 +221,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
 Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOptions& options,
                                                             bool has_failed) {
   auto database = std::make_unique<TierDatabase>();
-  database->directory = options.directory;
-  database->notes = std::make_shared<MemoryFiles>(options.directory);
-  const auto disk = options.disk != nullptr ? options.disk : DiskWithCachedReads();
-  HF_TRY_STATUS(EmptyTierDirectory(*disk, options.directory));
-  database->repairs = database->NewRepairs(options, disk);
-  database->env = WithOwnThreads(TierEnv(database->repairs->FileSystemForRocks(), database->notes),
-                                 &database->cpu_ns);
-  if (!options.checkpoint.empty())
-    HF_TRY_STATUS(FillTierDirectory(*database->env, options.directory, options.checkpoint));
-  database->codec->Configure(options.zstd, options.memory_limit);
-  if (!options.checkpoint.empty())
-    HF_TRY_STATUS(database->codec->ReadDictionaries(*database->env, options.checkpoint));
-  database->row_compression =
-      std::make_shared<RowCompression>(*database->codec, !options.checkpoint.empty());
-  database->statistics = rocksdb::CreateDBStatistics();
-  database->statistics->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
-  database->limiter = std::make_shared<CompactionLimiter>();
-  database->errors = std::make_shared<BackgroundErrors>();
-  database->writer = std::make_unique<LowPriorityThread>();
-  database->options = MakeOptions(options, database->statistics);
-  database->options.env = database->env.get();
-  database->options.sst_file_manager = FileManagerFor(*database);
-  database->options.rate_limiter = database->limiter;
-  database->options.sst_partitioner_factory = database->cuts;
-  database->index_memory = std::make_shared<IndexMemory>(options.memory_limit, kFilterBits);
-  database->options.listeners = {LowersCompactions(), database->errors, database->row_compression,
-                                 database->index_memory};
-  database->options.listeners.push_back(database->repairs->Listener());
-  database->options.listeners.push_back(database->repairs->SpareFilterListener());
-  database->piece_family =
-      std::make_unique<PieceFamily>(database->options, database->codec->pieces());
-  database->piece_family->tables().SetMemoryLimit(options.memory_limit);
-  database->hint_buffer.SetMemoryLimit(options.memory_limit);
-  // A file that lands is soon compacted: zstd would be most of its cost.
-  database->landing = database->options;
-  database->landing.bottommost_compression = rocksdb::kDisableCompressionOption;
+  HF_TRY_STATUS(database->PrepareOpening(options));
   if (options.repairs_tables) HF_TRY_STATUS(database->repairs->RepairBeforeOpening(has_failed));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* opened = nullptr;
@@ -281,19 +232,76 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   // The next attempt finds the damaged tables without reading all data, as Opened would.
   if (options.repairs_tables && !has_failed) HF_TRY_STATUS(FromRocks(status, options.directory));
   HF_TRY_STATUS(database->Opened(status, opened, handles));
-  database->repairs->LoadSpareFilters();
-  database->row_compression->Attach(*database->db, database->family(kRows));
-  database->full_compaction = std::make_unique<FullCompaction>(*database->db, database->families);
-  database->FindNextValueId();
-  database->garbage = std::make_unique<GarbageLedger>(database->next_value_id.load());
-  HF_TRY_STATUS(database->OpenPieces());
-  database->piece_cleaner = std::make_unique<PieceCleaner>(*database, *database->piece_family,
-                                                           database->piece_and_string_bytes_landed,
-                                                           options.table_bytes, options.zstd);
-  database->replaced_tables.NoteCheckpoint(database->LiveTables());
-  database->spill = std::make_unique<SpillLog>(*database, options);
-  database->index_memory->Attach(*database->db, database->families);
+  HF_TRY_STATUS(database->FinishOpening(options));
   return database;
+}
+
+Status TierDatabase::PrepareOpening(const LiveTierOptions& tier_options) {
+  const std::string& checkpoint = tier_options.checkpoint;
+  const uint64_t memory_limit = tier_options.memory_limit;
+  HF_CHECK(db == nullptr && env == nullptr);
+  directory = tier_options.directory;
+  notes = std::make_shared<MemoryFiles>(directory);
+  const auto disk = tier_options.disk != nullptr ? tier_options.disk : DiskWithCachedReads();
+  HF_TRY_STATUS(EmptyTierDirectory(*disk, directory));
+  repairs = NewRepairs(tier_options, disk);
+  const auto free_space = std::make_shared<FreeSpaceCheck>();
+  env = WithOwnThreads(
+      TierEnv(FreeSpaceCheck::Enforce(free_space, repairs->FileSystemForRocks()), notes), &cpu_ns);
+  if (!checkpoint.empty()) HF_TRY_STATUS(FillTierDirectory(*env, directory, checkpoint));
+  std::vector<std::string> names;
+  HF_TRY_STATUS(FromRocks(env->GetChildren(directory, &names), "listing " + directory));
+  PrefetchTableEnds(directory, names);
+  codec->Configure(tier_options.zstd, memory_limit);
+  if (!checkpoint.empty()) HF_TRY_STATUS(codec->ReadDictionaries(*env, checkpoint));
+  row_compression = std::make_shared<RowCompression>(*codec, !checkpoint.empty());
+  statistics = rocksdb::CreateDBStatistics();
+  statistics->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
+  limiter = std::make_shared<CompactionLimiter>();
+  errors = std::make_shared<BackgroundErrors>();
+  writer = std::make_unique<LowPriorityThread>();
+  index_memory = std::make_shared<IndexMemory>(*catalog, memory_limit, kFilterBits);
+  options = MakeOptions(tier_options, statistics);
+  options.env = env.get();
+  options.max_manifest_file_size = ManifestLimitFor(*env, directory, names);
+  options.rate_limiter = limiter;
+  options.sst_partitioner_factory = cuts;
+  options.listeners = {LowersCompactions(), free_space, errors, row_compression, catalog};
+  options.listeners.push_back(repairs->Listener());
+  options.listeners.push_back(repairs->SpareFilterListener());
+  piece_family = std::make_unique<PieceFamily>(
+      options, codec->pieces(), OpenFileShares::For(tier_options.open_tables, 0, 0).pieces);
+  piece_family->tables().SetMemoryLimit(memory_limit);
+  hint_buffer.SetMemoryLimit(memory_limit);
+  // A file that lands is soon compacted: zstd would be most of its cost.
+  landing = options;
+  landing.bottommost_compression = rocksdb::kDisableCompressionOption;
+  return {};
+}
+
+Status TierDatabase::FinishOpening(const LiveTierOptions& tier_options) {
+  HF_CHECK(db != nullptr && piece_family->handle() != nullptr);
+  catalog->ReadProperties();
+  repairs->LoadSpareFilters();
+  row_compression->Attach(*db, family(kRows));
+  full_compaction = std::make_unique<FullCompaction>(*db, families);
+  FindNextValueId();
+  garbage = std::make_unique<GarbageLedger>(next_value_id.load());
+  HF_TRY_STATUS(OpenPieces());
+  piece_cleaner =
+      std::make_unique<PieceCleaner>(*this, *piece_family, piece_and_string_bytes_landed,
+                                     tier_options.table_bytes, tier_options.zstd);
+  replaced_tables.NoteCheckpoint(LiveTables());
+  spill = std::make_unique<SpillLog>(*this, tier_options);
+  index_memory->Attach(*db, families);
+  table_sizing =
+      std::make_unique<TableSizing>(TableSizing::Tier{*this, *cuts, *piece_cleaner, spill->sizes()},
+                                    tier_options.table_bytes, tier_options.memory_limit);
+  table_sizing->Update();
+  open_files = std::make_unique<OpenFileBudget>(*this, tier_options.open_tables);
+  open_files->Rebalance();
+  open_files->OpenInBackground();
+  return {};
 }
 
 void TierDatabase::FindNextValueId() {
@@ -353,11 +361,12 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   table->filter_policy.reset();
   database->options.create_if_missing = false;
   database->options.create_missing_column_families = false;
-  database->options.max_open_files = kReadingOpenFiles;
+  const OpenFileShares shares = OpenFileShares::For(kReadingOpenFiles, 0, 0);
+  database->options.max_open_files = shares.rocks;
   HF_TRY_STATUS(database->codec->ReadDictionaries(*database->options.env, directory));
   database->read.fill_cache = false;
   database->piece_family =
-      std::make_unique<PieceFamily>(database->options, database->codec->pieces());
+      std::make_unique<PieceFamily>(database->options, database->codec->pieces(), shares.pieces);
   database->piece_family->tables().SetMemoryLimit(kReadingMemoryBytes);
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors = database->Descriptors();
   if (LacksPieceFamily(database->options, directory)) descriptors.pop_back();
@@ -373,10 +382,11 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   return database;
 }
 
-TierDatabase::TierDatabase() = default;
+TierDatabase::TierDatabase() { catalog = std::make_shared<TableCatalog>(); }
 
 TierDatabase::~TierDatabase() {
   if (db == nullptr) return;
+  open_files.reset();
   spill.reset();
   if (pieces != nullptr) pieces->Close();
   if (limiter != nullptr) limiter->LetGo();
@@ -494,14 +504,12 @@ Status TierDatabase::FlushHints() {
 
 ReplacedTables::Tables TierDatabase::LiveTables() const {
   ReplacedTables::Tables tables;
-  for (rocksdb::ColumnFamilyHandle* handle : families) {
-    rocksdb::ColumnFamilyMetaData metadata;
-    db->GetColumnFamilyMetaData(handle, &metadata);
-    for (const rocksdb::LevelMetaData& level : metadata.levels) {
-      for (const rocksdb::SstFileMetaData& table : level.files)
-        tables[table.file_number] = table.size;
-    }
+  for (size_t which = 0; which < kFamilies; ++which) {
+    const auto list = catalog->Of(static_cast<Family>(which));
+    for (const TableCatalog::Table& table : list->tables)
+      tables.emplace_back(table.number, table.bytes);
   }
+  std::ranges::sort(tables);
   return tables;
 }
 

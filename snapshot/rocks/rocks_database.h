@@ -15,7 +15,6 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "holdfast/result.h"
@@ -40,9 +39,11 @@
 
 namespace holdfast::snapshot {
 
+class OpenFileBudget;
 class PieceCleaner;
 class PieceFamily;
 class TableRepairs;
+class TableSizing;
 
 struct TierDatabase : RowDatabase {
   // The tier starts with the contents of the checkpoint. Other files in its directory are removed.
@@ -82,11 +83,11 @@ struct TierDatabase : RowDatabase {
   MergeMode merge_mode{*this};
   std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
   ReplacedTables replaced_tables;
+  // The catalog had this version when `replaced_tables` last got the live tables.
+  std::atomic<uint64_t> version_at_last_look{UINT64_MAX};
   // The spill log had been flushed so often when the stale rows were last counted.
   std::atomic<uint64_t> flushes_at_row_count{UINT64_MAX};
   std::atomic<bool> compacts_piecewise{false};
-  // This thread is running a step of that compaction.
-  std::atomic<std::thread::id> piecewise_thread;
   std::atomic<bool> spilling{false};          // See LiveTier::SetSpilling.
   std::unique_ptr<LowPriorityThread> writer;  // It writes the files that land.
   TimerThread timer;
@@ -108,11 +109,16 @@ struct TierDatabase : RowDatabase {
   IngestionLock ingestion_lock;
   // A landing holds it from the numbering of its pieces to their ingestion. It is taken first.
   std::mutex numbering_mutex;
+  // These two are null in a database that is only read.
+  std::unique_ptr<TableSizing> table_sizing;
+  std::unique_ptr<OpenFileBudget> open_files;
 
  private:
   // `has_failed` means that an earlier attempt could not open the tables.
   static Result<std::unique_ptr<TierDatabase>> TryOpen(const LiveTierOptions& options,
                                                        bool has_failed);
+  Status PrepareOpening(const LiveTierOptions& tier_options);
+  Status FinishOpening(const LiveTierOptions& tier_options);
   std::unique_ptr<TableRepairs> NewRepairs(const LiveTierOptions& tier_options,
                                            const std::shared_ptr<rocksdb::FileSystem>& disk);
   std::vector<rocksdb::ColumnFamilyDescriptor> Descriptors() const;

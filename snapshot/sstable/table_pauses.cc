@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "snapshot/env/refusing_disk.h"
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/sstable/table_layout.h"
 
@@ -15,30 +16,14 @@ constexpr std::chrono::seconds kLongestTablePause{3600};
 
 std::string FileNameOfTable(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
-class DiskWithTablePauses final : public rocksdb::FileSystemWrapper {
- public:
-  DiskWithTablePauses(const std::shared_ptr<rocksdb::FileSystem>& disk,
-                      std::shared_ptr<const TablePauses> pauses)
-      : FileSystemWrapper(disk), pauses_(std::move(pauses)) {}
-  const char* Name() const override { return "holdfast::DiskWithTablePauses"; }
-
-  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
-                                    rocksdb::IODebugContext* context) override {
-    if (pauses_->RefusesThisThread())
-      return rocksdb::IOStatus::IOError("the compaction waits for the repair of a table");
-    return target()->NewWritableFile(path, options, file, context);
-  }
-
- private:
-  const std::shared_ptr<const TablePauses> pauses_;
-};
-
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> TablePauses::Enforce(
     std::shared_ptr<const TablePauses> pauses, const std::shared_ptr<rocksdb::FileSystem>& disk) {
-  return std::make_shared<DiskWithTablePauses>(disk, std::move(pauses));
+  return std::make_shared<RefusingDisk>(disk, [pauses = std::move(pauses)] {
+    if (!pauses->RefusesThisThread()) return rocksdb::IOStatus::OK();
+    return rocksdb::IOStatus::IOError("the compaction waits for the repair of a table");
+  });
 }
 
 void TablePauses::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) {

@@ -20,6 +20,7 @@
 
 #include "engine/support/mutex.h"
 #include "holdfast/random.h"
+#include "snapshot/env/table_catalog.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/pieces/piece_landing.h"
@@ -74,7 +75,7 @@ class PieceTablesTest : public testing::Test {
   }
   PieceTables& tables() { return database_->piece_family->tables(); }
   PieceCleaner& cleaner() { return *database_->piece_cleaner; }
-  uint64_t DiskBytes() { return database_->piece_family->DiskBytes(); }
+  uint64_t DiskBytes() { return database_->catalog->DiskBytes(TableCatalog::kPieces); }
 
   // Zstd halves hexadecimal digits, and LZ4 cannot compress them.
   std::string Digits(size_t size) {

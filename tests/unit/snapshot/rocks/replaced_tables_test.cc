@@ -9,7 +9,8 @@ namespace {
 constexpr uint64_t kReplacedUnit = ReplacedTables::kLeastBytes;
 
 bool IsStaleAfterQuiet(ReplacedTables& tables, const ReplacedTables::Tables& live) {
-  for (int i = 0; i <= ReplacedTables::kQuietLooks; ++i) tables.Look(live, /*busy=*/false);
+  tables.Look(live, /*busy=*/false);
+  for (int i = 0; i < ReplacedTables::kQuietLooks; ++i) tables.Look(std::nullopt, /*busy=*/false);
   return tables.CheckpointIsStale();
 }
 
@@ -28,7 +29,7 @@ TEST(ReplacedTablesTest, ItWaitsUntilTheTablesStopChanging) {
   ReplacedTables tables;
   tables.NoteCheckpoint({{1, kReplacedUnit}});
   for (uint64_t look = 0; look < 10; ++look) {
-    tables.Look({{2 + std::min<uint64_t>(look, 5), 1}}, /*busy=*/look > 5);
+    tables.Look(ReplacedTables::Tables{{2 + std::min<uint64_t>(look, 5), 1}}, /*busy=*/look > 5);
     EXPECT_FALSE(tables.CheckpointIsStale());
   }
   EXPECT_TRUE(IsStaleAfterQuiet(tables, {{7, 1}}));

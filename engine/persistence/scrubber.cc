@@ -33,7 +33,12 @@ Status Scrubber::Start() {
     Step();
     return kPause;
   };
-  return thread_.TryStart({.name = "cold-scrub", .step = step, .first_pause = kPause});
+  const auto save_order = [this] {
+    const MutexLock lock(reading_);
+    scrub_->SaveOrder();
+  };
+  return thread_.TryStart(
+      {.name = "cold-scrub", .step = step, .first_pause = kPause, .at_end = save_order});
 }
 
 void Scrubber::Step() {

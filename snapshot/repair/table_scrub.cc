@@ -4,9 +4,16 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
+#include <string_view>
+#include <unordered_map>
+#include <unordered_set>
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/env/table_catalog.h"
+#include "snapshot/env/table_files.h"
+#include "snapshot/env/tier_files.h"
 #include "snapshot/repair/table_repairs.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/sstable/table_layout.h"
@@ -17,15 +24,23 @@ namespace {
 
 // Listing the tables holds RocksDB's mutex.
 constexpr std::chrono::seconds kScrubListInterval{15};
+// A repair replaces a file without changing the catalog, so the list is renewed now and then.
+constexpr std::chrono::minutes kLongestScrubListInterval{10};
+constexpr std::chrono::minutes kScrubSaveInterval{10};
 constexpr std::chrono::seconds kScrubRetryDelay{30};
 constexpr uint64_t kScrubReadBytes = uint64_t{256} << 10;
 // A table that cannot be read so many times in a row counts as damaged.
 constexpr int kScrubReadAttempts = 3;
 
+std::string_view ScrubbedFileName(std::string_view path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
 }  // namespace
 
 void TableScrub::SetCheckpoints(std::vector<std::string> directories) {
   const MutexLock lock(mutex_);
+  if (checkpoints_ != directories) checkpoints_have_changed_ = true;
   checkpoints_ = std::move(directories);
 }
 
@@ -34,7 +49,16 @@ std::vector<TableScrub::CheckpointDamage> TableScrub::TakeCheckpointDamage() {
   return std::exchange(checkpoint_damage_, {});
 }
 
+bool TableScrub::NeedsListing(Clock::time_point now) {
+  if (!listed_at_ || now - *listed_at_ >= kLongestScrubListInterval) return true;
+  if (now - *listed_at_ < kScrubListInterval) return false;
+  if (database_.catalog->Version() != listed_version_) return true;
+  const MutexLock lock(mutex_);
+  return checkpoints_have_changed_;
+}
+
 void TableScrub::List(Clock::time_point now) {
+  listed_version_ = database_.catalog->Version();
   std::map<std::string, Table> tables;
   for (const TableFacts& table : ListTables(*database_.db))
     tables[database_.repairs->files().PathOf(table.name)].bytes = table.bytes;
@@ -47,9 +71,54 @@ void TableScrub::List(Clock::time_point now) {
     }
   }
   tables_ = std::move(tables);
+  if (!listed_at_) {
+    RestoreOrder();
+    saved_at_ = now;
+  }
   listed_at_ = now;
+  idle_until_ = {};
   if (position_ && !tables_.contains(position_->path)) position_.reset();
   CountPass();
+}
+
+// The file only decides the order, so a damaged or foreign one does no harm. A table that it does
+// not name is newer than the others, and goes last.
+void TableScrub::RestoreOrder() {
+  const TableSwitch& files = database_.repairs->files();
+  std::string text;
+  rocksdb::ReadFileToString(&files.disk(), files.PathOf(kScrubOrderFile), &text)
+      .PermitUncheckedError();
+  std::unordered_map<std::string_view, size_t> ranks;
+  for (const auto line : std::views::split(text, '\n'))
+    ranks.emplace(std::string_view(line.begin(), line.end()), ranks.size());
+  for (auto& [path, table] : tables_) {
+    if (const auto found = ranks.find(ScrubbedFileName(path)); found != ranks.end())
+      table.due -= Clock::duration(ranks.size() - found->second);
+  }
+}
+
+void TableScrub::SaveOrder() {
+  // A pass that takes so few steps may as well begin again.
+  constexpr uint64_t kStepsOfShortPass = 60;
+  constexpr uint64_t kLeastFreeBytes = uint64_t{16} << 20;
+  if (!std::exchange(order_has_changed_, false)) return;
+  std::vector<std::pair<Clock::time_point, std::string_view>> order;
+  uint64_t all_bytes = 0;
+  for (const auto& [path, table] : tables_) {
+    order.emplace_back(table.due, ScrubbedFileName(path));
+    all_bytes += table.bytes;
+  }
+  const TableSwitch& files = database_.repairs->files();
+  uint64_t free_bytes = 0;
+  if (step_bytes_ == 0 || all_bytes / step_bytes_ < kStepsOfShortPass ||
+      !database_.env->GetFreeSpace(database_.directory, &free_bytes).ok() ||
+      free_bytes < kLeastFreeBytes)
+    return;
+  std::ranges::sort(order);
+  std::string text;
+  for (const auto& [due, name] : order) text.append(name).push_back('\n');
+  rocksdb::WriteStringToFile(database_.env.get(), text, files.PathOf(kScrubOrderFile))
+      .PermitUncheckedError();
 }
 
 // Checkpoints usually have hard links to the files of the live tier and of each other.
@@ -58,21 +127,22 @@ void TableScrub::ListCheckpoints(std::map<std::string, Table>& tables) {
   {
     const MutexLock lock(mutex_);
     directories = checkpoints_;
+    checkpoints_have_changed_ = false;
   }
   const TableSwitch& files = database_.repairs->files();
   std::vector<std::string> earlier = {files.PathOf("")};
   for (const std::string& directory : directories) {
     std::vector<std::string> names;
     files.disk().GetChildren(directory, {}, &names, nullptr).PermitUncheckedError();
+    std::unordered_set<std::string> listed;
+    for (const std::string& other : earlier) {
+      for (const std::string& name : SharedTables(directory, other)) {
+        if (tables.contains(other + name)) listed.insert(name);
+      }
+    }
     for (const std::string& name : names) {
-      const std::string path = fmt::format("{}/{}", directory, name);
-      const auto has_same_file = [&](const std::string& other) {
-        bool same = false;
-        return tables.contains(other + name) &&
-               files.disk().AreFilesSame(path, other + name, {}, &same, nullptr).ok() && same;
-      };
-      if (name.ends_with(".sst") && std::ranges::none_of(earlier, has_same_file))
-        tables[path].checkpoint = directory;
+      if (name.ends_with(".sst") && !listed.contains(name))
+        tables[fmt::format("{}/{}", directory, name)].checkpoint = directory;
     }
     earlier.push_back(directory + '/');
   }
@@ -86,16 +156,23 @@ void TableScrub::CountPass() {
 }
 
 void TableScrub::Step(uint64_t bytes, Clock::time_point now) {
+  step_bytes_ = bytes;
   const uint64_t repaid = std::min(bytes, debt_bytes_);
   debt_bytes_ -= repaid;
   bytes -= repaid;
   if (bytes == 0) return;
-  if (!listed_at_ || now - *listed_at_ >= kScrubListInterval) List(now);
+  if (NeedsListing(now)) List(now);
+  if (now - saved_at_ >= kScrubSaveInterval) {
+    saved_at_ = now;
+    SaveOrder();
+  }
+  if (now < idle_until_) return;
   while (bytes > 0 && !cancelled_.load()) {
     if (!position_) {
       const auto first =
           std::ranges::min_element(tables_, {}, [](const auto& entry) { return entry.second.due; });
-      if (first == tables_.end() || first->second.due > now) return;
+      idle_until_ = first == tables_.end() ? Clock::time_point::max() : first->second.due;
+      if (now < idle_until_) return;
       position_ = {.path = first->first};
     }
     const uint64_t read = Continue(bytes, now);
@@ -145,6 +222,7 @@ uint64_t TableScrub::Continue(uint64_t bytes, Clock::time_point now) {
   }
   table.due = now + kPassInterval;
   table.is_in_pass = false;
+  order_has_changed_ = true;
   if (!file->is_missing()) pass_has_read_ = true;
   if (damage.empty()) table.read_errors = 0;
   // A file that is missing has usually been removed together with its table or its checkpoint.
@@ -187,7 +265,7 @@ void TableScrub::Report(const std::string& path, const std::string& damage, bool
                     fmt::format("the scrub found damage in {}: {}", path,
                                 is_read_error ? "the disk cannot read parts of it" : damage)};
   if (table.checkpoint.empty()) {
-    database_.errors->SuspectTable(path.substr(path.rfind('/') + 1), /*checks_disk=*/true);
+    database_.errors->SuspectTable(std::string(ScrubbedFileName(path)), /*checks_disk=*/true);
     if (!may_pass) database_.errors->Note(error);
   } else if (!may_pass) {
     const MutexLock lock(mutex_);

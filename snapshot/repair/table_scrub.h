@@ -3,10 +3,12 @@
 // cache as it is.
 //
 // Each table has a time at which it is due, and the one that has been due longest goes first. So
-// new tables cannot keep old ones waiting. No file stays open between two steps.
+// new tables cannot keep old ones waiting. No file stays open between two steps. After a start all
+// tables are due, in the order in which they were waiting before it (formats.md, "Scrub order").
 //
-// One thread at a time calls Step and RunPass, and any thread may call the rest. The database
-// outlives it. Damage in the live tier is reported to BackgroundErrors. It is private to snapshot/.
+// One thread at a time calls Step, RunPass and SaveOrder, and any thread may call the rest. The
+// database outlives it. Damage in the live tier is reported to BackgroundErrors. It is private to
+// snapshot/.
 #pragma once
 
 #include <atomic>
@@ -45,6 +47,9 @@ class TableScrub {
   void Step(uint64_t bytes, Clock::time_point now = Clock::now());
   // Reads all tables now. Returns the first error that is not damage, or kUnavailable after Cancel.
   Status RunPass();
+  // Records the order of the tables for the next start, if reading them takes long. Step also does
+  // this now and then. Errors are ignored.
+  void SaveOrder();
   void Cancel() { cancelled_.store(true); }
 
   // The tables in these directories are read too, unless the live tier has the same files.
@@ -70,7 +75,9 @@ class TableScrub {
     size_t next = 0;
   };
 
+  bool NeedsListing(Clock::time_point now);
   void List(Clock::time_point now);
+  void RestoreOrder();
   void ListCheckpoints(std::map<std::string, Table>& tables);
   // Reads on in the current table. Returns the number of bytes.
   uint64_t Continue(uint64_t bytes, Clock::time_point now);
@@ -82,6 +89,11 @@ class TableScrub {
   TierDatabase& database_;
   std::map<std::string, Table> tables_;  // The keys are their paths.
   std::optional<Clock::time_point> listed_at_;
+  uint64_t listed_version_ = 0;   // This is the version of the TableCatalog.
+  Clock::time_point idle_until_;  // No table is due before it.
+  Clock::time_point saved_at_;
+  bool order_has_changed_ = false;
+  uint64_t step_bytes_ = 0;
   std::optional<Position> position_;
   uint64_t debt_bytes_ = 0;
   bool pass_has_read_ = false;
@@ -91,6 +103,7 @@ class TableScrub {
   std::atomic<bool> cancelled_{false};
   Mutex mutex_;
   std::vector<std::string> checkpoints_ HF_GUARDED_BY(mutex_);
+  bool checkpoints_have_changed_ HF_GUARDED_BY(mutex_) = false;
   std::vector<CheckpointDamage> checkpoint_damage_ HF_GUARDED_BY(mutex_);
 };
 

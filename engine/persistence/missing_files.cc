@@ -1,5 +1,6 @@
 #include "engine/persistence/missing_files.h"
 
+#include <chrono>
 #include <set>
 #include <span>
 #include <utility>
@@ -28,6 +29,10 @@ void MissingFiles::Tick() {
 }
 
 void MissingFiles::CheckBeforeStop() {
+  {
+    const MutexLock lock(mutex_);
+    is_complete_ = false;
+  }
   if (NeedsSave()) scheduler_.NoteLostFiles(/*saves_now=*/false);
 }
 
@@ -78,7 +83,7 @@ std::string MissingFiles::MissingOfLog(const aof::Manifest& manifest) const {
   HF_CHECK(first <= manifest.incremental.size());
   for (const aof::LogFileEntry& file : std::span(manifest.incremental).subspan(first))
     names.push_back(file.name);
-  return FirstMissing(directory_.LogDirectory(), names);
+  return FirstMissing(directory_.LogDirectory(), names).value_or("");
 }
 
 // The metadata is read only once, because an idle server reads nothing.
@@ -90,24 +95,36 @@ std::string MissingFiles::MissingOfCheckpoint(const aof::CheckpointEntry& checkp
     if (!metadata)
       return metadata.error().code == ErrorCode::kCorruption ? "A part of " + path : "";
     checkpoint_id_ = checkpoint.id;
+    version_.reset();
     checkpoint_files_ = {std::string(aof::kCheckpointFile)};
     for (snapshot::CheckpointFileEntry& file : metadata->files)
       checkpoint_files_.push_back(std::move(file.name));
   }
-  return FirstMissing(path, checkpoint_files_);
+  const int64_t now_ms = core_.clock().MonotonicMs();
+  if (const auto version = DirectoryVersion::Of(path); !version || version != version_) {
+    version_ = version;
+    version_since_ms_ = now_ms;
+    is_complete_ = false;
+  }
+  if (is_complete_) return {};
+  const std::optional<std::string> missing = FirstMissing(path, checkpoint_files_);
+  is_complete_ = missing == "" && std::chrono::milliseconds(now_ms - version_since_ms_) >=
+                                      DirectoryVersion::kLongestTick;
+  return missing.value_or("");
 }
 
-std::string MissingFiles::FirstMissing(const std::string& directory,
-                                       const std::vector<std::string>& names) const {
+std::optional<std::string> MissingFiles::FirstMissing(const std::string& directory,
+                                                      const std::vector<std::string>& names) const {
   const Result<std::vector<std::string>> listed = core_.file_system().List(directory);
-  if (!listed) return listed.error().code == ErrorCode::kNotFound ? directory : "";
+  if (!listed && listed.error().code == ErrorCode::kNotFound) return directory;
+  if (!listed) return std::nullopt;
   const std::set<std::string_view> present(listed->begin(), listed->end());
   for (const std::string& name : names) {
     // A listing can miss a file that is being replaced by a rename.
     std::string path = present.contains(name) ? "" : aof::JoinPath(directory, name);
     if (!path.empty() && !core_.file_system().Exists(path).value_or(true)) return path;
   }
-  return {};
+  return "";
 }
 
 }  // namespace holdfast

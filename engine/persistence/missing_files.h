@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/persistence/directory/directory_version.h"
 #include "engine/support/mutex.h"
 
 namespace holdfast {
@@ -42,8 +43,9 @@ class MissingFiles {
   // These return the path of a missing file, or an empty string.
   std::string MissingOfLog(const aof::Manifest& manifest) const;
   std::string MissingOfCheckpoint(const aof::CheckpointEntry& checkpoint) HF_REQUIRES(mutex_);
-  std::string FirstMissing(const std::string& directory,
-                           const std::vector<std::string>& names) const;
+  // This one returns nullopt if the directory cannot be listed.
+  std::optional<std::string> FirstMissing(const std::string& directory,
+                                          const std::vector<std::string>& names) const;
 
   Core& core_;
   const DataDirectory& directory_;
@@ -55,6 +57,11 @@ class MissingFiles {
   // The checkpoint with this ID has these files.
   std::optional<uint64_t> checkpoint_id_ HF_GUARDED_BY(mutex_);
   std::vector<std::string> checkpoint_files_ HF_GUARDED_BY(mutex_);
+  // Its directory has had this version since that time.
+  std::optional<DirectoryVersion> version_ HF_GUARDED_BY(mutex_);
+  int64_t version_since_ms_ HF_GUARDED_BY(mutex_) = 0;
+  // No file can be missing while the version stays the same.
+  bool is_complete_ HF_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace holdfast

@@ -83,8 +83,11 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
       directories.insert(directories.begin() + current, aof::JoinPath(logs, file.name));
     retained.insert(std::move(file.name));
   }
-  auto found =
-      files_.BytesInEach(directories, std::chrono::steady_clock::now(), std::move(retained));
+  const auto is_finished = [this](std::string_view name) {
+    return directory_.has_tier() && directory_.tier()->live_tier().IsFinishedTable(name);
+  };
+  auto found = files_.BytesInEach(directories, std::chrono::steady_clock::now(),
+                                  std::move(retained), is_finished);
   if (!found) return std::nullopt;
   HF_CHECK(found->size() == directories.size());
   checkpoint_bytes.assign(found->rbegin(), found->rend() - current);

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace holdfast {
@@ -85,6 +86,31 @@ TEST_F(FileCounterTest, AChangeToAFinishedTableIsNoticedWithinASecond) {
   EXPECT_EQ(CountAfter(0), (Sizes{0, 0, 1001}));
   Append("logs/a.1.checkpoint/000001.sst", 1000);
   EXPECT_EQ(CountAfter(1000), (Sizes{0, 0, 2001}));
+}
+
+TEST_F(FileCounterTest, UnchangedDirectoriesAreNotScannedButStayExact) {
+  Append("tier/000001.sst", 1000);
+  Append("tier/000002.sst", 100);
+  Append("logs/log", 10);
+  int questions = 0;
+  const auto count_after = [&](int ms) {
+    now_ += std::chrono::milliseconds(ms);
+    const std::string paths[] = {folder_ / "tier", folder_ / "none", folder_ / "logs"};
+    const auto is_finished = [&](std::string_view name) {
+      ++questions;
+      return name == "000001.sst";
+    };
+    return counter_.BytesInEach(paths, now_, {}, is_finished).value_or(Sizes());
+  };
+  for (int second = 0; second < 3; ++second) EXPECT_EQ(count_after(1000), (Sizes{1100, 0, 10}));
+  questions = 0;
+  Append("tier/000002.sst", 100);
+  Append("logs/log", 10);
+  EXPECT_EQ(count_after(5000), (Sizes{1200, 0, 20}));
+  EXPECT_EQ(questions, 0);
+  std::filesystem::create_directory(folder_ / "none");
+  Append("none/file", 5);
+  EXPECT_EQ(count_after(1), (Sizes{1200, 5, 20}));
 }
 
 }  // namespace

@@ -271,8 +271,10 @@ Status SnapshotRun::Seal(const std::string& name) {
   HF_TRY_STATUS(snapshot::PutSharedSettings(files, PathOf(name), shared_settings_));
   HF_TRY_STATUS(snapshot::PutTextFile(files, PathOf(name), snapshot::kMapFile, slot_map_));
   HF_TRY_STATUS(PutTypes(PathOf(name)));
+  // A salvage starts from an imported checkpoint even if its tables do not match their checksums.
+  const bool follows_own = !environment_.catalog->manifest().checkpoints.empty();
   return snapshot::SealCheckpoint(files, PathOf(name), metadata_, /*tables_are_synced=*/true,
-                                  &sealed_bytes_, PreviousCheckpoint());
+                                  &sealed_bytes_, follows_own ? PreviousCheckpoint() : "");
 }
 
 // A shutdown does not wait for a search through more than about a million rows.

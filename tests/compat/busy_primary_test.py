@@ -199,6 +199,16 @@ def case_writing_the_rdb_file_outlasts_repl_timeout(binary, folder):
         let_run(primary, 5)
 
 
+def case_checkpoint_of_the_rdb_file_is_outside_max_disk(binary, folder):
+    flags = NO_LOG + ["--maxmemory", "4mb", "--max-disk", "14mb", "--max-disk-policy", "refuse"]
+    with slow_rdb_file(binary, folder, flags) as primary:
+        eventually("the snapshot has ended",
+                   lambda: info(primary, "persistence")["rdb_bgsave_in_progress"] == "0")
+        for _ in range(3):
+            fill(primary)  # It fails if a write is refused.
+            run(primary, "COMPACT")
+
+
 def case_flushall_starts_the_waiting_stream_over(binary, folder):
     with slow_rdb_file(binary, folder, NO_LOG + ["--eviction-action", "drop"]) as primary:
         run(primary, "FLUSHALL")

@@ -226,6 +226,15 @@ void LogCatalog::Unpin(const std::string& name) {
   pins_.erase(pin);
 }
 
+std::vector<std::string> LogCatalog::CheckpointsKeptByPins() {
+  const std::scoped_lock lock(mutex_);
+  std::vector<std::string> names = pins_;
+  std::erase_if(names, [this](const std::string& name) {
+    return std::ranges::count(void_checkpoints_, name) == 0;
+  });
+  return names;
+}
+
 Result<Superseded> LogCatalog::SwitchToCheckpoint(const std::string& name, uint64_t id,
                                                   const std::string& first_incremental,
                                                   size_t keep) {

@@ -70,6 +70,8 @@ class LogCatalog final : public aof::SegmentCatalog {
   // Each pin is ended by one call of Unpin.
   std::optional<aof::CheckpointEntry> PinNewestCheckpoint();
   void Unpin(const std::string& name);
+  // The names of the superseded checkpoints that stay only because they are pinned.
+  std::vector<std::string> CheckpointsKeptByPins();
   // Whether the next checkpoint becomes the data set. Otherwise it is passed to KeepUnlisted.
   void set_lists_checkpoint(bool lists) { lists_checkpoint_ = lists; }
   bool lists_checkpoint() const { return lists_checkpoint_; }

@@ -14,6 +14,7 @@
 #include "engine/core/core.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
@@ -77,7 +78,12 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
   const std::string logs = directory_.LogDirectory();
   std::vector<std::string> directories = {directory_.TierDirectory(), logs + "/raft", logs};
   const std::ptrdiff_t current = std::ssize(directories);
+  // A replica or a backup may read an old checkpoint for hours. Deleting keys would not free it, so
+  // it counts only against the volume.
   std::set<std::string> retained;
+  if (LogCatalog* catalog = directory_.has_tier() ? directory_.catalog() : nullptr) {
+    for (std::string& name : catalog->CheckpointsKeptByPins()) retained.insert(std::move(name));
+  }
   for (aof::LogFileEntry& file : aof::FilesOfPeriods(manifest.retained)) {
     if (file.type == aof::LogFileType::kCheckpoint)
       directories.insert(directories.begin() + current, aof::JoinPath(logs, file.name));

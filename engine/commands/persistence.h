@@ -19,6 +19,7 @@ struct BackupFigures {
   bool in_progress = false;
   double current_percent = 0;
   int64_t current_seconds = -1;
+  int64_t seconds_left = -1;  // It is -1 unless a backup is running and its speed is known.
   bool last_ok = true;
   int64_t last_seconds = -1;   // This is the duration of the last attempt.
   UnixMs last_success_ms = 0;  // It is 0 until a backup has succeeded.

@@ -75,6 +75,7 @@ constexpr InfoFieldSpec kPersistence[] = {
     {"backup_current_perc", kPercentGauge, [](View v) { return v.log.backup.current_percent; }},
     {"backup_current_duration_sec", kSecondsGauge,
      [](View v) { return v.log.backup.current_seconds; }},
+    {"backup_eta_seconds", kSecondsGauge, [](View v) { return v.log.backup.seconds_left; }},
     {"backup_last_status", kStatusGauge, [](View v) { return v.log.backup.last_ok; }},
     {"backup_last_time", kUnixSecondsGauge,
      [](View v) { return v.log.backup.last_success_ms / 1000; }},

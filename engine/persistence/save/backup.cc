@@ -84,6 +84,7 @@ commands::BackupFigures Backup::Figures() const {
   commands::BackupFigures figures = history_;
   figures.in_progress = current.running;
   if (current.running) figures.current_seconds = current.elapsed_ms / 1000;
+  if (current.seconds_left) figures.seconds_left = static_cast<int64_t>(*current.seconds_left);
   if (current.total > 0) {
     figures.current_percent =
         100 * static_cast<double>(current.done) / static_cast<double>(current.total);
@@ -108,7 +109,8 @@ Status Backup::CheckTarget(const std::string& target) const {
 // A full synchronization may begin between the admission of the command and the snapshot point.
 Status Backup::CheckWhole(const std::string& checkpoint) const {
   FileSystem& files = core_.file_system();
-  const snapshot::CheckpointMetadata metadata = HF_TRY(snapshot::ReadCheckpoint(files, checkpoint));
+  const snapshot::CheckpointMetadata metadata =
+      HF_TRY(snapshot::ReadCheckpoint(files, checkpoint, snapshot::TableChecks::kNone));
   return RefuseIncompleteBackup(HF_TRY(snapshot::ReadPosition(files, checkpoint, metadata)));
 }
 

@@ -114,11 +114,13 @@ TEST_F(TaskProgressTest, ABackupShowsItsProgressAndItsOutcome) {
   EXPECT_EQ(Field("backup_in_progress"), "1");
   EXPECT_GT(std::stod(Field("backup_current_perc")), 0);
   EXPECT_GE(std::stoi(Field("backup_current_duration_sec")), 5);
+  EXPECT_GE(std::stoi(Field("backup_eta_seconds")), 0);
   EXPECT_EQ(Field("backup_last_time"), "0");
   observer_->released = true;
   client.join();
   EXPECT_EQ(Field("backup_in_progress"), "0");
   EXPECT_EQ(Field("backup_current_duration_sec"), "-1");
+  EXPECT_EQ(Field("backup_eta_seconds"), "-1");
   EXPECT_GE(std::stoi(Field("backup_last_duration_sec")), 5);
   EXPECT_EQ(Field("backup_last_time"), "1700000000");
 }

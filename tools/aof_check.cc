@@ -5,22 +5,29 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <chrono>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "aof/check/check_report.h"
 #include "aof/check/checker.h"
 #include "aof/posix_file_system.h"
 #include "engine/commands/spec/version.h"
+#include "engine/core/progress_meter.h"
 #include "engine/scratch/checkpoint_repairer.h"
 #include "engine/scratch/cluster_backup_check.h"
 #include "engine/scratch/command_trial.h"
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/rdb_file_export.h"
 #include "engine/scratch/scratch_replay.h"
+#include "engine/support/mutex.h"
+#include "engine/support/periodic_thread.h"
 #include "engine/support/printable.h"
+#include "engine/system_clock.h"
 #include "server/cluster/files/node_inspection.h"
 #include "server/process/data_owner.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
@@ -28,8 +35,42 @@
 
 namespace {
 
+// Writes the lines of a ProgressMeter to the standard error. On a terminal, each replaces the last.
+class ProgressLines final : public holdfast::Logger {
+ public:
+  void Write(holdfast::LogLevel /*level*/, std::string_view line) override {
+    const holdfast::MutexLock lock(mutex_);
+    const std::string text =
+        is_terminal_ ? fmt::format("\r\x1b[K{}", line) : fmt::format("{}\n", line);
+    // Unlike fmt::print, this does not throw if the write fails.
+    static_cast<void>(fwrite(text.data(), 1, text.size(), stderr));
+    is_shown_ = is_terminal_;
+  }
+  void Clear() {
+    const holdfast::MutexLock lock(mutex_);
+    if (std::exchange(is_shown_, false)) fputs("\r\x1b[K", stderr);
+  }
+
+ private:
+  const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
+  holdfast::Mutex mutex_;
+  bool is_shown_ HF_GUARDED_BY(mutex_) = false;
+};
+
 class Terminal final : public holdfast::aof::CheckConsole {
  public:
+  // Without the thread, a step that reports no amounts stays silent.
+  Terminal() {
+    static_cast<void>(ticker_.TryStart({.name = "progress", .step = [this] {
+                                          const holdfast::MutexLock lock(tick_mutex_);
+                                          meter_.Tick();
+                                          return std::chrono::seconds(1);
+                                        }}));
+  }
+  ~Terminal() override { ClearProgress(); }
+  Terminal(const Terminal&) = delete;
+  Terminal& operator=(const Terminal&) = delete;
+
   void Print(std::string_view line) override {
     ClearProgress();
     fmt::print("{}\n", line);
@@ -38,14 +79,15 @@ class Terminal final : public holdfast::aof::CheckConsole {
     ClearProgress();
     fmt::print(stderr, "{}\n", line);
   }
+  void BeginStep(std::string_view name) override {
+    step_name_ = name;
+    StartMeter();
+  }
   void Progress(uint64_t done_bytes, uint64_t all_bytes) override {
-    if (!shows_progress_ || all_bytes == 0) return;
-    const int percent =
-        static_cast<int>(static_cast<double>(done_bytes) * 100 / static_cast<double>(all_bytes));
-    if (percent == percent_) return;
-    percent_ = percent;
-    fmt::print(stderr, "\r{:3}% of {} MiB", percent, all_bytes >> 20);
-    fflush(stderr);
+    if (!step_ || done_bytes < done_bytes_) StartMeter();
+    done_bytes_ = done_bytes;
+    meter_.SetTotal(all_bytes);
+    meter_.Update(done_bytes);
   }
   bool Confirm(const std::string& question) override {
     ClearProgress();
@@ -60,13 +102,25 @@ class Terminal final : public holdfast::aof::CheckConsole {
   }
 
  private:
+  void StartMeter() {
+    ClearProgress();
+    step_.emplace(meter_, step_name_, holdfast::ProgressUnit::kBytes);
+  }
   void ClearProgress() {
-    if (percent_ >= 0) fmt::print(stderr, "\r\x1b[K");
-    percent_ = -1;
+    const holdfast::MutexLock lock(tick_mutex_);
+    step_.reset();
+    done_bytes_ = 0;
+    lines_.Clear();
   }
 
-  const bool shows_progress_ = isatty(STDERR_FILENO) != 0;
-  int percent_ = -1;
+  holdfast::SystemClock clock_;
+  ProgressLines lines_;
+  holdfast::ProgressMeter meter_{clock_, &lines_};
+  std::string step_name_ = "Reading the files";
+  std::optional<holdfast::ProgressMeter::Task> step_;
+  uint64_t done_bytes_ = 0;
+  holdfast::Mutex tick_mutex_;  // It keeps a line of progress from following the end of its step.
+  holdfast::PeriodicThread ticker_;
 };
 
 // A restore holds all files of a checkpoint and of the log open at once.

@@ -55,7 +55,7 @@ exported, but it is never changed.
   --restore DIR              Write the data to the new or empty data directory DIR.
   --match PATTERN            With --export, write only the keys that match the glob-style pattern,
                              as commands that replace these keys in a running server. The option
-                             can be repeated.
+                             can be repeated. It reads and verifies only what these keys need.
   --match-db N               With --match, write only keys of database N.
   --truncate-to-timestamp T  Remove everything written after the time T from PATH, after asking for
                              confirmation. With --restore, --export or --export-rdb, the output

@@ -230,6 +230,9 @@ void CheckReport::AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, Row
   checkpoints_ = std::move(checkpoints);
   rows_ = std::move(rows);
   if (!rows_.keys_by_database().empty()) NoteDatabase(rows_.keys_by_database().rbegin()->first);
+  for (const CheckedCheckpoint& checkpoint : checkpoints_) {
+    if (checkpoint.blocks_skipped) NoteDatabase(checkpoint.highest_database);
+  }
 }
 
 std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
@@ -248,11 +251,12 @@ std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
       continue;
     }
     const std::string path = Printable(checkpoint.path);
-    lines.push_back(fmt::format(
-        "{}: sound checkpoint, {} keys{}, taken after frame {} at unix time {}.{:03} ({})", path,
-        checkpoint.keys, checkpoint.hot_keys ? fmt::format(", {} hot", *checkpoint.hot_keys) : "",
-        checkpoint.cut_frame, checkpoint.cut_ms / 1000, checkpoint.cut_ms % 1000,
-        UtcText(checkpoint.cut_ms)));
+    lines.push_back(
+        fmt::format("{}: {} checkpoint, {} keys{}, taken after frame {} at unix time {}.{:03} ({})",
+                    path, checkpoint.blocks_skipped ? "partly verified" : "sound", checkpoint.keys,
+                    checkpoint.hot_keys ? fmt::format(", {} hot", *checkpoint.hot_keys) : "",
+                    checkpoint.cut_frame, checkpoint.cut_ms / 1000, checkpoint.cut_ms % 1000,
+                    UtcText(checkpoint.cut_ms)));
     if (checkpoint.has_damaged_keys)
       lines.push_back(fmt::format("{}: some keys were damaged when it was taken", path));
     if (!checkpoint.damaged_hint.empty()) {
@@ -314,6 +318,7 @@ std::string CheckReport::CheckpointJson() const {
     }
     if (checkpoint.hot_keys) item += fmt::format(R"(,"hot_keys":{})", *checkpoint.hot_keys);
     if (checkpoint.has_damaged_keys) item += R"(,"damaged_keys":true)";
+    if (checkpoint.blocks_skipped) item += R"(,"partly_verified":true)";
     item += optional("damaged_hint", checkpoint.damaged_hint);
     item += optional("damaged_copy", checkpoint.damaged_copy);
     item += optional("damage", checkpoint.damage);

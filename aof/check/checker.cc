@@ -32,6 +32,8 @@ namespace holdfast::aof {
 namespace {
 
 constexpr int kMostReadings = 10;
+// A replay begins again for more databases or for more keys, and each happens only a few times.
+constexpr int kMostReplayRestarts = 32;
 // As seconds, this is in the year 5138. As milliseconds, it is in 1973.
 constexpr int64_t kLeastMillisecondTimestamp = 100'000'000'000;
 
@@ -62,11 +64,7 @@ class Checker {
         options_(std::move(options)),
         console_(console),
         tools_(tools),
-        checkpoints_(fs, tools.checkpoints,
-                     [this](uint64_t done, uint64_t all) {
-                       console_.Progress(done, all);
-                       return Status();
-                     }),
+        checkpoints_(fs, tools.checkpoints, console.ProgressCallback()),
         report_(options_.stats),
         sink_(fs, options_, console, tools) {
     outcome_.fixed = layout.changed();
@@ -115,7 +113,8 @@ class Checker {
 
   // A server may have done that which goes on writing meanwhile.
   Result<bool> LogMovedOn() const {
-    if (Changes() || target_.location.directory.empty()) return false;
+    if (Changes() || target_.location.directory.empty() || sink_.has_failed_by_itself())
+      return false;
     return LogMoved(fs_, target_.location, reader_.get());
   }
 
@@ -213,7 +212,7 @@ class Checker {
   // What stands before the log: verified, exported, counted.
   Status ReadCheckpoints() {
     if (target_.checkpoint.empty() && !target_.location.checkpoint) return {};
-    CheckpointChooser chooser(options_, tools_, checkpoints_, sink_);
+    CheckpointChooser chooser(options_, console_, tools_, checkpoints_, sink_);
     choice_ = HF_TRY(target_.checkpoint.empty() ? chooser.ReadListed(target_.location)
                                                 : chooser.ReadAlone(target_.checkpoint));
     if (target_.checkpoint.empty()) target_.first_frame = choice_.first_frame;
@@ -314,6 +313,7 @@ class Checker {
   }
 
   Status ReadAll(LogReader& reader) {
+    console_.BeginStep("Reading the log");
     uint64_t all_bytes = 0;
     for (const LogSource& source : reader.sources()) {
       all_bytes += HF_TRY(SizeOf(source.path));
@@ -595,18 +595,22 @@ template <typename MakeChecker>
 Result<int> ReadUntilStable(const CheckOptions& options, const CheckTools& tools,
                             const MakeChecker& make_checker) {
   std::string wrong_before;
-  for (int readings = 0; readings < kMostReadings; ++readings) {
+  for (int readings = 0, restarts = 0; readings < kMostReadings;) {
     if (tools.workspace != nullptr) HF_TRY_STATUS(tools.workspace->Reset());
     auto checker = make_checker();
     Status read = checker.Read();
-    if (!read && options.export_rdb && tools.store.rdb_export->NeedsRestart()) continue;
-    if (!read && options.restores() && tools.store.replay->NeedsRestart()) continue;
+    const bool replay_restarts = (options.export_rdb && tools.store.rdb_export->NeedsRestart()) ||
+                                 (options.restores() && tools.store.replay->NeedsRestart());
+    if (!read && replay_restarts && ++restarts <= kMostReplayRestarts) continue;
+    if (!read && tools.workspace != nullptr && tools.workspace->SwitchToFullCheck(read.error()))
+      continue;
     std::string wrong = checker.Wrong(read);
     if (wrong == wrong_before || !HF_TRY(checker.LogMovedOn())) {
       HF_TRY_STATUS(std::move(read));
       return checker.Conclude();
     }
     wrong_before = std::move(wrong);
+    ++readings;
   }
   return MakeError(ErrorCode::kBusy,
                    fmt::format("the log changed during each of {} attempts to read it: stop the "
@@ -656,7 +660,7 @@ Result<int> RestoreInWorkspace(FileSystem& fs, const CheckOptions& options, Chec
                                const CheckTools& tools) {
   if (tools.store.replay == nullptr || !tools.checkpoints)
     return MakeError(ErrorCode::kUnsupported, "this program cannot restore data");
-  RestoreWorkspace workspace(fs, options, *tools.store.replay);
+  RestoreWorkspace workspace(fs, options, console, *tools.store.replay);
   HF_TRY_STATUS(workspace.Open());
   const CheckpointOpener pinned = [&](FileSystem& files, const std::string& path) {
     return tools.checkpoints(files, workspace.Resolve(path));

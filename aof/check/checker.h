@@ -13,6 +13,7 @@
 
 #include "aof/check/checkpoint_repair.h"
 #include "aof/check/checkpoint_source.h"
+#include "aof/check/key_selection.h"
 #include "aof/check/log_replay.h"
 #include "aof/check/node_source.h"
 #include "aof/check/rdb_export.h"
@@ -45,6 +46,9 @@ struct CheckOptions {
   bool json = false;
   std::string path;
 
+  KeySelection selection(UnixMs now_ms) const { return {patterns, match_database, now_ms}; }
+  // Such a restore verifies only what it reads, unless it meets damage.
+  bool verifies_selection() const { return !patterns.empty() && !stats; }
   bool exports() const { return !export_path.empty(); }
   // These exports work on pinned files, and verify only the files that they need.
   bool restores() const { return at || export_directory || !patterns.empty(); }
@@ -68,8 +72,19 @@ class CheckConsole {
   virtual ~CheckConsole() = default;
   virtual void Print(std::string_view line) = 0;       // a line of the result
   virtual void PrintError(std::string_view line) = 0;  // why there is none
+  // A step that may take long begins. It lasts until the next one, or until a line is printed.
+  virtual void BeginStep(std::string_view /*name*/) {}
+  // If the step repeats its work, such as for another checkpoint, the amounts begin anew.
   virtual void Progress(uint64_t done_bytes, uint64_t all_bytes) = 0;
   virtual bool Confirm(const std::string& question) = 0;
+
+  // Returns a function that calls Progress.
+  CheckpointSource::Progress ProgressCallback() {
+    return [this](uint64_t done_bytes, uint64_t all_bytes) {
+      Progress(done_bytes, all_bytes);
+      return Status();
+    };
+  }
 };
 
 // Exit codes.

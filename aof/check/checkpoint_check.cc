@@ -20,6 +20,7 @@ constexpr size_t kMostKeyBytes = 256;  // of a big key's name, as it is shown
 
 class NoVisitor final : public CheckpointVisitor {
  public:
+  bool NeedsValues() const override { return false; }
   Status Row(const CheckpointRow& row) override {
     HF_CHECK(!row.type.empty());
     return {};
@@ -106,8 +107,12 @@ Result<std::unique_ptr<CheckpointSource>> CheckpointCheck::Open(const std::strin
   return opened;
 }
 
+bool CheckpointCheck::SkipsBlocksOf(const CheckpointSource& source) const {
+  return skips_blocks_ && !source.has_damaged_keys();
+}
+
 Status CheckpointCheck::ReadSource(CheckpointSource& source, CheckpointVisitor& visitor) {
-  Status read = source.Read(visitor, progress_);
+  Status read = SkipsBlocksOf(source) ? source.CheckTableEnds() : source.Read(visitor, progress_);
   last_damage_is_restorable_ = !read && source.damage_is_restorable();
   return read;
 }
@@ -171,7 +176,7 @@ Result<bool> CheckpointCheck::GoBack(LogLocation& location) {
 // ---- whether they are sound
 
 Result<CheckedCheckpoint> CheckpointCheck::Describe(const std::string& path,
-                                                    const CheckpointSource& source) {
+                                                    const CheckpointSource& source) const {
   CheckedCheckpoint checked;
   checked.path = path;
   checked.id = source.id();
@@ -179,6 +184,10 @@ Result<CheckedCheckpoint> CheckpointCheck::Describe(const std::string& path,
   checked.cut_ms = source.cut_ms();
   checked.keys = source.keys();
   checked.has_damaged_keys = source.has_damaged_keys();
+  checked.highest_database = source.highest_database();
+  checked.blocks_skipped = SkipsBlocksOf(source);
+  HF_CHECK(!checked.blocks_skipped || !checked.has_damaged_keys);
+  if (checked.blocks_skipped) return checked;
   if (auto hot_keys = source.HotKeys()) {
     checked.hot_keys = *hot_keys;
   } else if (hot_keys.error().code == ErrorCode::kIoError) {

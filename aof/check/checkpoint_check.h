@@ -73,6 +73,8 @@ struct CheckedCheckpoint {
   bool has_damaged_keys = false;  // Its files are sound all the same.
   bool restorable = false;        // The damaged files have a sound second copy.
   bool older = false;             // than the one that the data set begins at
+  bool blocks_skipped = false;    // A restore verifies only the blocks that it needs.
+  uint32_t highest_database = 0;
 
   bool sound() const {
     return damaged_hint.empty() && damaged_copy.empty() && damage.empty() && damaged_log.empty();
@@ -93,6 +95,10 @@ class CheckpointCheck {
   // The same with the one before the location's, whose damage then loses nothing. False: there is
   // none that the log leads on from.
   Result<bool> GoBack(LogLocation& location);
+
+  // From now on, Read and ReadAlone verify only the metadata and the ends of the tables, and give
+  // no rows. A checkpoint that records damaged keys is still read whole.
+  void SkipBlocks() { skips_blocks_ = true; }
 
   // Verifies only the metadata of a checkpoint, and that it is the one that the manifest lists.
   Result<std::unique_ptr<CheckpointSource>> OpenListed(const LogLocation& location,
@@ -141,8 +147,8 @@ class CheckpointCheck {
   void NoteDamage(const LogLocation& location, const CheckpointEntry& entry, const Error& error);
   Status ReadLogBetween(const LogLocation& location, const CheckpointEntry& older,
                         const CheckpointEntry& newer, uint64_t first_frame, uint64_t last_frame);
-  static Result<CheckedCheckpoint> Describe(const std::string& path,
-                                            const CheckpointSource& source);
+  bool SkipsBlocksOf(const CheckpointSource& source) const;
+  Result<CheckedCheckpoint> Describe(const std::string& path, const CheckpointSource& source) const;
 
   FileSystem& files_;
   const CheckpointOpener& opener_;
@@ -151,6 +157,7 @@ class CheckpointCheck {
   std::vector<std::string> side_files_;
   uint64_t first_frame_ = 1;
   bool last_damage_is_restorable_ = false;
+  bool skips_blocks_ = false;
 };
 
 }  // namespace holdfast::aof

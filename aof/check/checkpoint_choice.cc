@@ -35,22 +35,30 @@ std::unexpected<Error> NoWayBack(Error error, const LogLocation& location) {
 
 }  // namespace
 
+void BeginCheckpointStep(CheckConsole& console, const CheckTools& tools,
+                         CheckpointCheck& checkpoints) {
+  console.BeginStep("Verifying the checkpoint");
+  if (tools.workspace != nullptr && !tools.workspace->verifies_all()) checkpoints.SkipBlocks();
+}
+
 Result<CheckpointChoice> CheckpointChooser::ReadListed(LogLocation& location) {
   HF_CHECK(location.checkpoint && !first_error_);
   if (const std::optional<UnixMs> until_ms = options_.until_ms())
     HF_TRY_STATUS(checkpoints_.GoBackTo(*until_ms, location));
-  if (tools_.workspace != nullptr) HF_TRY_STATUS(tools_.workspace->Pin(location));
-  for (Status read = checkpoints_.Read(location, sink_); !read;
-       read = checkpoints_.Read(location, sink_)) {
+  while (true) {
+    if (tools_.workspace != nullptr) HF_TRY_STATUS(tools_.workspace->Pin(location));
+    BeginCheckpointStep(console_, tools_, checkpoints_);
+    const Status read = checkpoints_.Read(location, sink_);
+    if (read) break;
     HF_TRY_STATUS(NoteDamaged(location, read.error()));
     if (!HF_TRY(checkpoints_.GoBack(location))) return ChooseSalvageable(location);
-    if (tools_.workspace != nullptr) HF_TRY_STATUS(tools_.workspace->Pin(location));
     HF_TRY_STATUS(sink_.Begin());
   }
   // Going back would lose all writes after a gap in the log, which the damaged checkpoint has.
   if (salvageable_ && !HF_TRY(checkpoints_.LogLeadsTo(location, *salvageable_->location.checkpoint,
                                                       salvageable_->choice.first_frame - 1)))
     return ChooseSalvageable(location);
+  console_.BeginStep("Verifying an older checkpoint");
   if (!options_.restores()) HF_TRY_STATUS(checkpoints_.ReadOlder(location));
   return AdmitToExport(ChooseSound(JoinPath(location.directory, location.checkpoint->name)), true);
 }
@@ -110,6 +118,7 @@ Result<CheckpointChoice> CheckpointChooser::ChooseSalvageable(LogLocation& locat
 }
 
 Result<CheckpointChoice> CheckpointChooser::ReadAlone(const std::string& path) {
+  BeginCheckpointStep(console_, tools_, checkpoints_);
   const Status read = checkpoints_.ReadAlone(path, sink_);
   if (!read && checkpoints_.last_damage_is_restorable()) return WithRestoreAdvice(read.error());
   // A checkpoint is noted if its metadata is sound.

@@ -27,14 +27,22 @@ struct CheckpointChoice {
   StartFindings::Checkpoint newest = StartFindings::Checkpoint::kSound;
 };
 
+// Prepares the next reading of a checkpoint: it names the step, and sets how much is verified.
+void BeginCheckpointStep(CheckConsole& console, const CheckTools& tools,
+                         CheckpointCheck& checkpoints);
+
 class CheckpointChooser {
  public:
-  CheckpointChooser(const CheckOptions& options, const CheckTools& tools,
+  CheckpointChooser(const CheckOptions& options, CheckConsole& console, const CheckTools& tools,
                     CheckpointCheck& checkpoints, DataSink& sink)
-      : options_(options), tools_(tools), checkpoints_(checkpoints), sink_(sink) {}
+      : options_(options),
+        console_(console),
+        tools_(tools),
+        checkpoints_(checkpoints),
+        sink_(sink) {}
 
   // Makes `location` begin at the chosen checkpoint. Unless that needs a salvage, the sink has
-  // received its rows and no others.
+  // received its rows and no others. A restore of some keys may leave the rows unread.
   Result<CheckpointChoice> ReadListed(LogLocation& location);
   // Does the same for a checkpoint by itself.
   Result<CheckpointChoice> ReadAlone(const std::string& path);
@@ -51,6 +59,7 @@ class CheckpointChooser {
   Result<CheckpointChoice> AdmitToExport(CheckpointChoice choice, bool can_fix) const;
 
   const CheckOptions& options_;
+  CheckConsole& console_;
   const CheckTools& tools_;
   CheckpointCheck& checkpoints_;
   DataSink& sink_;

@@ -35,6 +35,9 @@ struct CheckpointRow {
 class CheckpointVisitor {
  public:
   virtual ~CheckpointVisitor() = default;
+  // If this is false, the visitor may get only the rows. The values are still verified, which is
+  // faster when they need not come in the order of their keys.
+  virtual bool NeedsValues() const { return true; }
   virtual Status Row(const CheckpointRow& row) = 0;
   virtual Status Piece(std::string_view piece) = 0;
   // Of a collection instead of pieces: the commands that make it, a few dozen items each, and that
@@ -66,6 +69,8 @@ class CheckpointSource {
   virtual bool damage_is_restorable() const { return false; }
   // Says what is wrong with one copy of what the checkpoint holds twice. No data is lost by that.
   virtual Status CheckCopies() const { return {}; }
+  // Verifies that each table is there and is the listed one, without reading its blocks.
+  virtual Status CheckTableEnds() { return {}; }
 
   // An error ends the reading, which returns it.
   using Progress = std::function<Status(uint64_t done_bytes, uint64_t all_bytes)>;

@@ -115,6 +115,7 @@ Result<SalvagedData> DataSalvage::Run(SalvageRequest& request, std::string scrat
     // The estimate is generous, so the salvage is tried with less.
     if (free_bytes < kLeastSalvageBytes) return MakeError(ErrorCode::kNoSpace, "the disk is full");
     HF_TRY_STATUS(fs_.CreateDirectory(scratch_));
+    console_.BeginStep("Salvaging the data");
     return tools_.store.checkpoint_repair->Salvage(request);
   };
   Result<SalvagedData> data = salvage();
@@ -262,10 +263,8 @@ Status DataSalvage::Export(SalvageRequest request, DataSink& sink) {
   ListLostKeys(data);
   HF_TRY_STATUS(sink.Begin());
   const auto source = HF_TRY(tools_.checkpoints(fs_, data.checkpoint));
-  HF_TRY_STATUS(source->Read(sink, [this](uint64_t done_bytes, uint64_t all_bytes) {
-    console_.Progress(done_bytes, all_bytes);
-    return Status();
-  }));
+  console_.BeginStep("Reading the salvaged data");
+  HF_TRY_STATUS(source->Read(sink, console_.ProgressCallback()));
   HF_TRY(sink.EndOfCheckpoint(data.checkpoint));
   HF_TRY_STATUS(sink.EndOfSource());
   // The list comes first, so that no partial export exists without it.

@@ -36,12 +36,12 @@ DataSink::DataSink(FileSystem& fs, const CheckOptions& options, CheckConsole& co
 
 Status DataSink::Begin() {
   statistics_ = {};
-  checkpoint_is_incomplete_ = has_slot_map_ = false;
+  checkpoint_is_incomplete_ = has_slot_map_ = has_commands_ = false;
   if (sync_tracker_ != nullptr) HF_TRY_STATUS(sync_tracker_->StartFrom(""));
   if (rdb_export_ != nullptr)
     return rdb_export_->Begin(options_.export_path, options_.valkey_format);
   if (options_.export_directory || !options_.patterns.empty()) {
-    restore_.emplace(options_, tools_);
+    restore_.emplace(options_, console_, tools_);
     return {};
   }
   exporter_.reset();  // This removes what it has written.
@@ -82,6 +82,7 @@ void DataSink::SetLog(const LogLocation& location, const LogReader& reader) {
 
 Status DataSink::Add(const LogBatch& batch, const std::string& file) {
   HF_CHECK(exporter_ == nullptr || rdb_export_ == nullptr);
+  has_commands_ = true;
   if (sync_tracker_ != nullptr) sync_tracker_->Observe(batch);
   if (restore_) return restore_->Add(batch, file);
   if (exporter_ != nullptr) {
@@ -106,11 +107,21 @@ Status DataSink::EndOfSource() {
                     "directory has a file full-sync.rdb, you can also export that file",
                     kIncompleteFinding));
   }
-  if (rdb_export_ == nullptr) return {};
-  if (!checkpoint_is_incomplete_) return rdb_export_->EndOfSource();
-  return MakeError(ErrorCode::kUnsupported,
-                   "nothing was exported: the checkpoint was taken during a full synchronization "
-                   "with a primary; use --export instead of --export-rdb");
+  Status written;
+  if (restore_) {
+    written = restore_->EndOfSource();
+  } else if (rdb_export_ != nullptr) {
+    if (checkpoint_is_incomplete_) {
+      return MakeError(ErrorCode::kUnsupported,
+                       "nothing was exported: the checkpoint was taken during a full "
+                       "synchronization with a primary; use --export instead of --export-rdb");
+    }
+    console_.BeginStep("Writing the RDB file");
+    written = rdb_export_->EndOfSource(console_.ProgressCallback());
+  }
+  // Without a replay, an RDB file is written from the server's own checkpoint.
+  has_failed_by_itself_ = !written && (restore_ || has_commands_);
+  return written;
 }
 
 Status DataSink::Finish(bool damaged) {

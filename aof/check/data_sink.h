@@ -31,6 +31,7 @@ class DataSink final : public CheckpointVisitor {
   // Starts, or discards what it has received and starts again.
   Status Begin();
 
+  bool NeedsValues() const override { return exporter_ != nullptr; }
   Status Row(const CheckpointRow& row) override;
   Status Piece(std::string_view piece) override;
   Status Command(std::span<const std::string_view> args) override;
@@ -41,8 +42,12 @@ class DataSink final : public CheckpointVisitor {
   void SetLog(const LogLocation& location, const LogReader& reader);
   // `file` is the path of the batch's source, for messages.
   Status Add(const LogBatch& batch, const std::string& file);
-  // The source has been read without damage, and is not needed any more.
+  // The source has been read without damage. This writes the selected keys or the RDB file, which
+  // may find further damage, but the output gets its name only in Finish.
   Status EndOfSource();
+  // Returns whether EndOfSource has failed while it worked on files of its own, which a running
+  // server cannot have changed.
+  bool has_failed_by_itself() const { return has_failed_by_itself_; }
   // Completes the export, or discards it if the source is damaged.
   Status Finish(bool damaged);
   // Whether the data so far is only a part of a full synchronization.
@@ -60,6 +65,8 @@ class DataSink final : public CheckpointVisitor {
   // An RDB file is made by a store, and no store imports a checkpoint with incomplete data.
   bool checkpoint_is_incomplete_ = false;
   bool has_slot_map_ = false;  // The data comes from one group of a sharded cluster.
+  bool has_commands_ = false;
+  bool has_failed_by_itself_ = false;
   uint32_t row_database_ = 0;
   RowStatistics statistics_;
 };

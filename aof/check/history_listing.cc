@@ -79,8 +79,14 @@ Status HistoryListing::Read() {
   HF_TRY_STATUS(files.PinLog(target_.location.sources));
   LogReader reader(files, target_.location.sources,
                    {.first_frame = target_.first_frame, .open_preamble = tools_.preambles});
+  uint64_t all_bytes = 0;
+  for (const LogSource& source : reader.sources()) {
+    if (const auto file = files.Open(source.path, {})) all_bytes += HF_TRY((*file)->Size());
+  }
+  console_.BeginStep("Reading the log");
   LogBatch batch;
   while (HF_TRY(reader.Next(batch))) {
+    console_.Progress(std::min(reader.bytes_read(), all_bytes), all_bytes);
     finder_.Add(batch);
     for (const LogFrame& frame : batch.frames) {
       if (frame.offset != LogFrame::kNotInFile) ExtendPeriod(frame.unix_ms);

@@ -1,9 +1,6 @@
 #include "aof/check/key_export.h"
 
-#include <algorithm>
-
 #include "holdfast/check.h"
-#include "holdfast/glob.h"
 #include "holdfast/number.h"
 
 namespace holdfast::aof {
@@ -16,14 +13,6 @@ constexpr uint64_t kMostBytesOfExportedSet = uint64_t{1} << 20;
 
 Status KeyExport::Row(const CheckpointRow& row) {
   HF_CHECK(bytes_to_append_ == 0);
-  const auto matches = [&row](const std::string& pattern) {
-    return pattern == "*" || GlobMatch(pattern, row.key);
-  };
-  // The commands for a key that has expired since would only delete a newer key of that name.
-  selected_ = row.expiry_ms.value_or(INT64_MAX) > now_ms_ &&
-              options_.match_database.value_or(row.database) == row.database &&
-              std::ranges::any_of(options_.patterns, matches);
-  if (!selected_) return {};
   ++keys_;
   database_ = row.database;
   if (row.type == "string") {
@@ -38,7 +27,6 @@ Status KeyExport::Row(const CheckpointRow& row) {
 }
 
 Status KeyExport::Piece(std::string_view piece) {
-  if (!selected_) return {};
   if (bytes_to_append_ == 0) return out_.AddPiece(piece);
   HF_CHECK(piece.size() <= bytes_to_append_);
   bytes_to_append_ -= piece.size();
@@ -51,7 +39,7 @@ Status KeyExport::Piece(std::string_view piece) {
 }
 
 Status KeyExport::Command(std::span<const std::string_view> args) {
-  return selected_ ? out_.AddCommand(database_, args) : Status();
+  return out_.AddCommand(database_, args);
 }
 
 }  // namespace holdfast::aof

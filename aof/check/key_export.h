@@ -1,4 +1,4 @@
-// Writes the selected keys of a checkpoint as commands for a server that has other data. The
+// Writes the keys that it receives as commands for a server that has other data. The
 // commands replace each of these keys, and touch nothing else.
 //
 // One thread owns and uses it. Its errors are those of the exporter.
@@ -10,15 +10,14 @@
 #include <string>
 #include <string_view>
 
-#include "aof/check/checker.h"
+#include "aof/check/checkpoint_source.h"
 #include "aof/check/log_export.h"
 
 namespace holdfast::aof {
 
 class KeyExport final : public CheckpointVisitor {
  public:
-  KeyExport(const CheckOptions& options, LogExporter& out, UnixMs now_ms)
-      : options_(options), out_(out), now_ms_(now_ms) {}
+  explicit KeyExport(LogExporter& out) : out_(out) {}
 
   Status Row(const CheckpointRow& row) override;
   Status Piece(std::string_view piece) override;
@@ -27,13 +26,10 @@ class KeyExport final : public CheckpointVisitor {
   uint64_t keys() const { return keys_; }
 
  private:
-  const CheckOptions& options_;
   LogExporter& out_;
-  const UnixMs now_ms_;
   uint64_t keys_ = 0;
 
   // These members describe the current key.
-  bool selected_ = false;
   uint32_t database_ = 0;
   std::string key_;
   std::optional<UnixMs> expiry_ms_;

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "aof/check/checkpoint_choice.h"
 #include "aof/check/data_salvage.h"
 #include "aof/check/history_listing.h"
 #include "aof/check/log_target.h"
@@ -32,11 +33,7 @@ NodeChecker::NodeChecker(FileSystem& fs, const CheckOptions& options, CheckConso
       options_(options),
       console_(console),
       tools_(tools),
-      checkpoints_(fs, tools.checkpoints,
-                   [this](uint64_t done, uint64_t all) {
-                     console_.Progress(done, all);
-                     return Status();
-                   }),
+      checkpoints_(fs, tools.checkpoints, console.ProgressCallback()),
       report_(options.stats),
       sink_(fs, options, console, tools) {}
 
@@ -180,8 +177,10 @@ Result<uint64_t> NodeChecker::ReadCheckpoint(const NodeHistory& history) {
     const CheckpointEntry& entry = location_.manifest.checkpoints[start.position];
     location_.checkpoint = entry;
     if (tools_.workspace != nullptr) HF_TRY_STATUS(tools_.workspace->Pin(location_));
+    BeginCheckpointStep(console_, tools_, checkpoints_);
     Status read = checkpoints_.Read(location_, sink_);
     if (read) {
+      console_.BeginStep("Verifying an older checkpoint");
       if (!options_.restores()) HF_TRY_STATUS(checkpoints_.ReadOlder(location_));
       RowStatistics rows = HF_TRY(sink_.EndOfCheckpoint(JoinPath(location_.directory, entry.name)));
       report_.AddCheckpoints(checkpoints_.checked(), std::move(rows));
@@ -275,8 +274,13 @@ Result<bool> NodeChecker::Screen(LogBatch& batch) {
 
 Status NodeChecker::ForEachBatch(uint64_t first, uint64_t last,
                                  const std::function<Result<bool>(LogBatch&)>& take) {
+  uint64_t log_bytes = 0;
+  for (const NodeSegment& segment : source_->state().segments) log_bytes += segment.end;
+  console_.BeginStep("Reading the log");
   LogBatch batch;
   for (uint64_t next = first; next <= last;) {
+    const double share = static_cast<double>(next - first) / static_cast<double>(last + 1 - first);
+    console_.Progress(static_cast<uint64_t>(share * static_cast<double>(log_bytes)), log_bytes);
     const auto entries = source_->Read(next, last);
     log_failed_ = !entries;
     if (!entries) return std::unexpected(entries.error());
@@ -310,6 +314,7 @@ std::string NodeChecker::Wrong(const Status& read) const {
 // The manifest does not list the segments, so a failure in them is always tried a second time.
 Result<bool> NodeChecker::LogMovedOn() const {
   if (log_failed_) return true;
+  if (sink_.has_failed_by_itself()) return false;
   return LogMoved(fs_, location_, nullptr);
 }
 

@@ -7,6 +7,7 @@
 
 #include <string>
 
+#include "aof/check/checkpoint_source.h"
 #include "aof/read/log_batch.h"
 #include "holdfast/result.h"
 
@@ -24,8 +25,8 @@ class RdbExport {
   virtual Status Add(const LogBatch& batch, const std::string& file) = 0;
   // Whether Add has failed for a reason that is gone if the export begins again.
   virtual bool NeedsRestart() const = 0;
-  // The source is not read after this call, so a running server may then remove its files.
-  virtual Status EndOfSource() = 0;
+  // Writes the keys. The source is not read after this call, so a server may then remove its files.
+  virtual Status EndOfSource(const CheckpointSource::Progress& progress) = 0;
   // Returns whether a hash field expires, in which case the file has the format that was chosen.
   virtual Result<bool> Finish() = 0;
 };

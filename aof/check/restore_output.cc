@@ -48,12 +48,15 @@ std::pair<std::string, std::string> NamesOfRestoredLog(const LogLocation* locati
 
 }  // namespace
 
-RestoreOutput::RestoreOutput(const CheckOptions& options, const CheckTools& tools)
+RestoreOutput::RestoreOutput(const CheckOptions& options, CheckConsole& console,
+                             const CheckTools& tools)
     : options_(options),
+      console_(console),
       open_checkpoint_(tools.checkpoints),
       workspace_(*tools.workspace),
       replay_(*tools.store.replay) {
   HF_CHECK(options.export_directory == options.patterns.empty());
+  if (!options.export_directory) replay_.Select(options.selection(0));
   StartFrom("");
 }
 
@@ -74,27 +77,36 @@ Status RestoreOutput::Add(const LogBatch& batch, const std::string& file) {
   return reader_ != nullptr ? Status() : replay_.Add(batch, file);
 }
 
-Result<std::string> RestoreOutput::Finish() {
-  if (reader_ == nullptr) {
-    workspace_.files().UnpinAll();
-    checkpoint_ = HF_TRY(replay_.Finish());
-  }
-  return options_.export_directory ? WriteDirectory() : WriteKeys();
+Status RestoreOutput::EndOfSource() {
+  HF_CHECK(key_file_ == nullptr);
+  if (reader_ != nullptr) return {};
+  console_.BeginStep("Saving the result of the replay");
+  checkpoint_ = HF_TRY(replay_.Finish());
+  if (options_.export_directory) return {};
+  HF_CHECK(!checkpoint_.empty());
+  key_file_ = HF_TRY(LogExporter::Create(workspace_.files(), options_.export_path));
+  KeyExport keys(*key_file_);
+  console_.BeginStep("Exporting the keys");
+  HF_TRY_STATUS(replay_.ReadOwnKeys(checkpoint_, options_.selection(PresentUnixMs()), keys,
+                                    console_.ProgressCallback()));
+  exported_keys_ = keys.keys();
+  return {};
 }
 
-Result<std::string> RestoreOutput::WriteKeys() {
-  HF_CHECK(!checkpoint_.empty());
-  const auto out = HF_TRY(LogExporter::Create(workspace_.files(), options_.export_path));
-  KeyExport keys(options_, *out, PresentUnixMs());
-  HF_TRY_STATUS(replay_.ReadOwnKeys(checkpoint_, keys));
-  if (keys.keys() == 0) {
+Result<std::string> RestoreOutput::Finish() {
+  return options_.export_directory ? WriteDirectory() : PublishKeys();
+}
+
+Result<std::string> RestoreOutput::PublishKeys() {
+  HF_CHECK(key_file_ != nullptr);
+  if (exported_keys_ == 0) {
     return MakeError(ErrorCode::kNotFound,
                      "nothing was exported: no key matched at that time, or all that did have "
                      "expired since");
   }
-  HF_TRY_STATUS(out->Finish());
+  HF_TRY_STATUS(key_file_->Finish());
   return fmt::format("exported {0} {1} to {2}; load the file with: redis-cli --pipe < {2}",
-                     keys.keys(), keys.keys() == 1 ? "key" : "keys",
+                     exported_keys_, exported_keys_ == 1 ? "key" : "keys",
                      Printable(options_.export_path));
 }
 
@@ -121,6 +133,7 @@ Status RestoreOutput::CopyLog(const std::string& directory, const std::string& n
 }
 
 Result<std::string> RestoreOutput::WriteDirectory() {
+  console_.BeginStep("Writing the restored directory");
   FileSystem& fs = workspace_.files();
   const auto [append_dirname, name] = NamesOfRestoredLog(location_, options_.path);
   const std::string data = workspace_.PathOf("data");
@@ -132,7 +145,8 @@ Result<std::string> RestoreOutput::WriteDirectory() {
   if (!checkpoint_.empty()) {
     HF_CHECK(!manifest.base);
     CheckpointEntry entry{.name = CheckpointName(name, 1), .sequence = 1};
-    HF_TRY_STATUS(replay_.CopyCheckpoint(fs, checkpoint_, JoinPath(logs, entry.name)));
+    HF_TRY_STATUS(replay_.CopyCheckpoint(fs, checkpoint_, JoinPath(logs, entry.name),
+                                         console_.ProgressCallback()));
     const auto copy = HF_TRY(open_checkpoint_(fs, JoinPath(logs, entry.name)));
     manifest.hash_key = copy->hash_key();
     entry.id = copy->id();

@@ -8,31 +8,37 @@
 // The DataSink owns it, and one thread uses it. The output appears only when it is complete.
 #pragma once
 
+#include <cstdint>
+#include <memory>
 #include <string>
 
 #include "aof/check/checker.h"
+#include "aof/check/log_export.h"
 #include "aof/check/restore_workspace.h"
 
 namespace holdfast::aof {
 
 class RestoreOutput {
  public:
-  RestoreOutput(const CheckOptions& options, const CheckTools& tools);
+  RestoreOutput(const CheckOptions& options, CheckConsole& console, const CheckTools& tools);
 
-  // Names the verified checkpoint that the log continues.
+  // Names the checkpoint that the log continues.
   void StartFrom(const std::string& checkpoint);
   // Says that the batches come from this reader. Both arguments must be valid until Finish.
   void SetLog(const LogLocation& location, const LogReader& reader);
   Status Add(const LogBatch& batch, const std::string& file);
+  // Ends the replay, and reads the selected keys. That is when their damage is found.
+  Status EndOfSource();
   // Returns a line that says what was written.
   Result<std::string> Finish();
 
  private:
-  Result<std::string> WriteKeys();
+  Result<std::string> PublishKeys();
   Result<std::string> WriteDirectory();
   Status CopyLog(const std::string& directory, const std::string& name, Manifest& manifest);
 
   const CheckOptions& options_;
+  CheckConsole& console_;
   const CheckpointOpener& open_checkpoint_;
   RestoreWorkspace& workspace_;
   LogReplay& replay_;
@@ -40,6 +46,8 @@ class RestoreOutput {
   // Both are null if the log is replayed instead of copied.
   const LogLocation* location_ = nullptr;
   const LogReader* reader_ = nullptr;
+  std::unique_ptr<LogExporter> key_file_;
+  uint64_t exported_keys_ = 0;
 };
 
 }  // namespace holdfast::aof

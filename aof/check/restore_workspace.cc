@@ -6,6 +6,7 @@
 #include <system_error>
 #include <vector>
 
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -67,6 +68,22 @@ Status RestoreWorkspace::Reset() {
   return files_.CreateDirectory(JoinPath(directory_, kRestoreFiles));
 }
 
+// A temporary store may report damage as a failure of its own. That must not keep --skip-damaged
+// from working.
+bool RestoreWorkspace::SwitchToFullCheck(const Error& error) {
+  const bool may_be_damage =
+      error.code == ErrorCode::kIoError || error.code == ErrorCode::kUnavailable;
+  if (verifies_all_ ||
+      (error.code != ErrorCode::kCorruption && !(options_.skip_damaged && may_be_damage)))
+    return false;
+  console_.PrintError(
+      fmt::format("warning: all data is verified now, because the restore has met an error: {}",
+                  Printable(error.message)));
+  HF_CHECK(!options_.patterns.empty());
+  verifies_all_ = true;
+  return true;
+}
+
 // RocksDB opens tables by their paths, so a checkpoint needs a copy. All files are opened first,
 // because copying them to another file system takes long.
 Status RestoreWorkspace::Pin(const LogLocation& location) {
@@ -78,7 +95,12 @@ Status RestoreWorkspace::Pin(const LogLocation& location) {
     for (const std::string& name : names) HF_TRY_STATUS(files_.Pin(JoinPath(checkpoint, name)));
     checkpoint_ = checkpoint;
     copy_ = PathOf(location.checkpoint->name);
-    HF_TRY_STATUS(replay_.CopyCheckpoint(files_, checkpoint, copy_));
+    console_.BeginStep("Copying the checkpoint");
+    const CheckpointSource::Progress progress = console_.ProgressCallback();
+    // A restored directory gets links to these files, so they have to outlast the process.
+    HF_TRY_STATUS(options_.export_directory
+                      ? replay_.CopyCheckpoint(files_, checkpoint, copy_, progress)
+                      : replay_.BorrowCheckpoint(files_, checkpoint, copy_, progress));
     for (const std::string& name : names) files_.Unpin(JoinPath(checkpoint, name));
   }
   return files_.PinLog(location.sources);

@@ -16,8 +16,13 @@ namespace holdfast::aof {
 
 class RestoreWorkspace {
  public:
-  RestoreWorkspace(FileSystem& fs, const CheckOptions& options, LogReplay& replay)
-      : files_(fs), options_(options), replay_(replay) {}
+  RestoreWorkspace(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
+                   LogReplay& replay)
+      : files_(fs),
+        options_(options),
+        console_(console),
+        replay_(replay),
+        verifies_all_(!options.verifies_selection()) {}
   ~RestoreWorkspace();
   RestoreWorkspace(const RestoreWorkspace&) = delete;
   RestoreWorkspace& operator=(const RestoreWorkspace&) = delete;
@@ -26,6 +31,12 @@ class RestoreWorkspace {
   Status Open();
   // Releases the source and empties the directory, for another attempt.
   Status Reset();
+
+  // Returns false as long as the restore verifies only what it reads.
+  bool verifies_all() const { return verifies_all_; }
+  // Only a full check can choose between an older checkpoint, a salvage and a refusal. This returns
+  // true if the attempt that has failed with `error` should be repeated with one.
+  bool SwitchToFullCheck(const Error& error);
 
   // The source must be read through this.
   PinnedFiles& files() { return files_; }
@@ -44,7 +55,9 @@ class RestoreWorkspace {
 
   PinnedFiles files_;
   const CheckOptions& options_;
+  CheckConsole& console_;
   LogReplay& replay_;
+  bool verifies_all_;
   bool inside_output_ = false;  // The output is an empty directory, which may be a mount point.
   std::string directory_;
   std::unique_ptr<FileLock> lock_;

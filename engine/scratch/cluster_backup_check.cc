@@ -29,6 +29,7 @@ class PartReports final : public aof::CheckConsole {
 
   void Print(std::string_view line) override { lines_.emplace_back(line); }
   void PrintError(std::string_view line) override { console_.PrintError(line); }
+  void BeginStep(std::string_view name) override { console_.BeginStep(name); }
   void Progress(uint64_t done, uint64_t all) override { console_.Progress(done, all); }
   bool Confirm(const std::string& /*question*/) override { return false; }
   const std::vector<std::string>& lines() const { return lines_; }
@@ -64,7 +65,7 @@ int VerifyBackupParts(ClusterBackup& backup, const aof::CheckOptions& options, P
 }
 
 Status ExportPartsAsCommands(FileSystem& files, std::span<const std::string> checkpoints,
-                             aof::CheckOptions options) {
+                             aof::CheckOptions options, aof::CheckConsole& console) {
   const auto out = HF_TRY(aof::LogExporter::Create(files, options.export_path));
   const bool selects_keys = !options.patterns.empty();
   if (!selects_keys) {
@@ -76,10 +77,13 @@ Status ExportPartsAsCommands(FileSystem& files, std::span<const std::string> che
       HF_TRY_STATUS(out->AddCommand(0, load));
     }
   }
-  aof::KeyExport keys(options, *out, aof::PresentUnixMs());
+  const aof::KeySelection selection = options.selection(aof::PresentUnixMs());
+  aof::KeyExport keys(*out);
   ScratchReplay reader(files, /*in_place=*/false);
-  for (const std::string& checkpoint : checkpoints)
-    HF_TRY_STATUS(reader.ReadOwnKeys(checkpoint, keys));
+  for (size_t i = 0; i < checkpoints.size(); ++i) {
+    console.BeginStep(fmt::format("Exporting part {} of {}", i + 1, checkpoints.size()));
+    HF_TRY_STATUS(reader.ReadOwnKeys(checkpoints[i], selection, keys, console.ProgressCallback()));
+  }
   if (selects_keys && keys.keys() == 0)
     return MakeError(ErrorCode::kNotFound, "nothing was exported: no key matches");
   return out->Finish();
@@ -91,10 +95,11 @@ Status ExportBackupParts(FileSystem& files, const ClusterBackup& backup,
   std::vector<std::string> checkpoints;
   for (const StoredBackup& part : backup.parts)
     checkpoints.insert(part.is_root ? checkpoints.begin() : checkpoints.end(), part.checkpoint);
-  if (!options.export_rdb) return ExportPartsAsCommands(files, checkpoints, options);
+  if (!options.export_rdb) return ExportPartsAsCommands(files, checkpoints, options, console);
   RdbFileExport rdb(files);
   HF_TRY_STATUS(rdb.Begin(options.export_path, options.valkey_format));
-  HF_TRY_STATUS(rdb.WriteCheckpoints(checkpoints));
+  console.BeginStep("Writing the RDB file");
+  HF_TRY_STATUS(rdb.WriteCheckpoints(checkpoints, console.ProgressCallback()));
   if (HF_TRY(rdb.Finish())) {
     console.PrintError(
         fmt::format("hash fields have expiration times, so the file needs {} or later (see "
@@ -102,6 +107,24 @@ Status ExportBackupParts(FileSystem& files, const ClusterBackup& backup,
                     options.valkey_format ? "Valkey 9" : "Redis 7.4"));
   }
   return {};
+}
+
+// Verifies only what the selected keys need. Returns false if the backup may be damaged, which only
+// the full check of its parts can explain.
+Result<bool> TryExportOfSelection(FileSystem& files, const ClusterBackup& backup,
+                                  const aof::CheckOptions& options, PartReports& reports) {
+  if (!options.verifies_selection() || options.databases || !backup.problems.empty() ||
+      !CheckPartsFit(backup.parts, ~commands::ShardSet(), false))
+    return false;
+  const Status exported = ExportBackupParts(files, backup, options, reports);
+  if (!exported && exported.error().code == ErrorCode::kCorruption) return false;
+  HF_TRY_STATUS(exported);
+  for (const StoredBackup& part : backup.parts) {
+    reports.Print(options.json ? fmt::format(R"({{"path":{},"partly_verified":true}})",
+                                             aof::JsonString(part.path))
+                               : Printable(part.path) + ": partly verified");
+  }
+  return true;
 }
 
 std::string BackupReportJson(const ClusterBackup& backup, const std::string& path, int status,
@@ -127,9 +150,11 @@ Result<int> VerifyAndExportBackup(FileSystem& files, ClusterBackup backup,
                          "exported as a whole; name one of its parts instead");
   }
   PartReports reports(console);
-  const int status = VerifyBackupParts(backup, options, reports, check_part);
+  const bool is_exported = HF_TRY(TryExportOfSelection(files, backup, options, reports));
+  const int status =
+      is_exported ? aof::kCheckSound : VerifyBackupParts(backup, options, reports, check_part);
   const bool is_sound = status == aof::kCheckSound;
-  if (is_sound && options.exports())
+  if (is_sound && options.exports() && !is_exported)
     HF_TRY_STATUS(ExportBackupParts(files, backup, options, console));
   if (options.json) {
     console.Print(BackupReportJson(backup, options.path, status, reports));

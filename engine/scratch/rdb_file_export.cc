@@ -3,19 +3,41 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <filesystem>
+#include <optional>
+#include <system_error>
 
 #include "aof/format/manifest.h"
 #include "engine/persistence/directory/checkpoint_map.h"
 #include "engine/persistence/save/rdb_image_writer.h"
-#include "engine/scratch/scratch_store.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/rdb/rdb_writer.h"
 
 namespace holdfast {
 namespace {
 
-constexpr uint64_t kImageCopyBytes = uint64_t{1} << 20;
+constexpr uint64_t kRdbStepsBetweenProgress = 64;
+
+struct RdbSourceSize {
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+};
+
+Result<RdbSourceSize> MeasureRdbSource(FileSystem& files,
+                                       std::span<const std::string> checkpoints) {
+  RdbSourceSize size;
+  for (const std::string& path : checkpoints) {
+    const auto metadata =
+        HF_TRY(snapshot::ReadCheckpoint(files, path, snapshot::TableChecks::kNone));
+    for (const snapshot::CheckpointFileEntry& file : metadata.files) size.bytes += file.bytes;
+    for (const snapshot::CheckpointDatabase& database : metadata.databases) {
+      for (const snapshot::CheckpointCounts& shard : database.shards) size.keys += shard.keys;
+    }
+  }
+  return size;
+}
 
 std::unexpected<Error> RefuseExportOfOwnTypes() {
   return MakeError(ErrorCode::kUnsupported,
@@ -26,11 +48,17 @@ std::unexpected<Error> RefuseExportOfOwnTypes() {
 }  // namespace
 
 RdbFileExport::RdbFileExport(FileSystem& files)
-    : files_(files), replay_(files, /*in_place=*/false) {}
+    : files_(files), replay_(files, /*in_place=*/true) {}
 RdbFileExport::~RdbFileExport() { Discard(); }
 
-void RdbFileExport::Discard() {
+void RdbFileExport::DiscardReplay() {
   replay_.Discard();
+  std::error_code ignored;
+  if (!scratch_.empty()) std::filesystem::remove_all(scratch_, ignored);
+}
+
+void RdbFileExport::Discard() {
+  DiscardReplay();
   if (file_ != nullptr) static_cast<void>(files_.Unlink(TemporaryPath()));
   file_.reset();
 }
@@ -38,6 +66,7 @@ void RdbFileExport::Discard() {
 Status RdbFileExport::Begin(const std::string& path, bool valkey_format) {
   Discard();
   path_ = path;
+  scratch_ = fmt::format("{}.scratch-{:016x}", path, SystemRandom().NextRandom());
   valkey_format_ = valkey_format;
   StartFrom("");
   if (HF_TRY(files_.Exists(path)))
@@ -47,51 +76,49 @@ Status RdbFileExport::Begin(const std::string& path, bool valkey_format) {
 }
 
 void RdbFileExport::StartFrom(const std::string& checkpoint) {
-  replay_.Begin(path_ + ".scratch-", checkpoint);
+  replay_.Begin(aof::JoinPath(scratch_, "store-"), checkpoint);
 }
 
 Status RdbFileExport::Add(const aof::LogBatch& batch, const std::string& file) {
   HF_CHECK(file_ != nullptr);
+  if (replay_.store() == nullptr) HF_TRY_STATUS(files_.CreateDirectory(scratch_));
   return replay_.Add(batch, file);
 }
 
-Status RdbFileExport::EndOfSource() {
+Status RdbFileExport::EndOfSource(const aof::CheckpointSource::Progress& progress) {
   HF_CHECK(file_ != nullptr);
-  if (replay_.store() != nullptr) return {};  // It has its own links to the tables.
-  return WriteCheckpoints({&replay_.checkpoint(), replay_.checkpoint().empty() ? 0U : 1U});
+  const std::string checkpoint =
+      replay_.store() != nullptr ? HF_TRY(replay_.Finish()) : replay_.checkpoint();
+  HF_TRY_STATUS(WriteCheckpoints({&checkpoint, checkpoint.empty() ? 0U : 1U}, progress));
+  DiscardReplay();
+  return {};
 }
 
-Status RdbFileExport::WriteCheckpoints(std::span<const std::string> checkpoints) {
+Status RdbFileExport::WriteCheckpoints(std::span<const std::string> checkpoints,
+                                       const aof::CheckpointSource::Progress& progress) {
   HF_CHECK(file_ != nullptr && replay_.store() == nullptr);
-  snapshot::RdbWriter writer(*file_, {.valkey_format = valkey_format_});
-  HF_TRY_STATUS(AddStandardRdbFields(writer, SystemClock().NowMs()));
+  const RdbSourceSize size = HF_TRY(MeasureRdbSource(files_, checkpoints));
+  std::optional<snapshot::RdbWriter> writer;
+  uint64_t calls = 0;
+  const auto report = [&]() -> Status {
+    if (++calls % kRdbStepsBetweenProgress != 0) return {};
+    const double share =
+        std::min(1.0, static_cast<double>(writer->keys()) / static_cast<double>(size.keys + 1));
+    return progress(static_cast<uint64_t>(share * static_cast<double>(size.bytes)), size.bytes);
+  };
+  writer.emplace(*file_,
+                 snapshot::RdbWriteOptions{.valkey_format = valkey_format_, .on_progress = report});
+  HF_TRY_STATUS(AddStandardRdbFields(*writer, SystemClock().NowMs()));
   for (size_t i = 0; i < checkpoints.size(); ++i)
-    HF_TRY_STATUS(AddOwnKeysToRdb(files_, checkpoints[i], writer, /*with_libraries=*/i == 0));
-  const snapshot::RdbSummary summary = HF_TRY(writer.Finish());
+    HF_TRY_STATUS(AddOwnKeysToRdb(files_, checkpoints[i], *writer, /*with_libraries=*/i == 0));
+  const snapshot::RdbSummary summary = HF_TRY(writer->Finish());
   if (summary.has_own_types) return RefuseExportOfOwnTypes();
   has_field_expiry_ = summary.has_field_expiry;
   return {};
 }
 
-Status RdbFileExport::CopyImageOfScratchStore() {
-  const RdbImage image = HF_TRY(replay_.store()->WriteImage(valkey_format_));
-  replay_.Discard();  // This makes room for the copy.
-  if (image.has_own_types) return RefuseExportOfOwnTypes();
-  has_field_expiry_ = image.has_field_expiry;
-  std::string piece;
-  for (uint64_t at = 0; at < image.bytes; at += piece.size()) {
-    piece.resize(std::min(kImageCopyBytes, image.bytes - at));
-    if (HF_TRY(image.file->ReadAt(at, piece)) != piece.size())
-      return MakeError(ErrorCode::kIoError, "the temporary RDB file is shorter than expected");
-    const std::string_view parts[] = {piece};
-    HF_TRY_STATUS(file_->WriteAt(at, parts));
-  }
-  return {};
-}
-
 Result<bool> RdbFileExport::Finish() {
   HF_CHECK(file_ != nullptr && !NeedsRestart());
-  if (replay_.store() != nullptr) HF_TRY_STATUS(CopyImageOfScratchStore());
   HF_TRY_STATUS(file_->Sync());
   HF_TRY_STATUS(files_.Rename(TemporaryPath(), path_));
   file_.reset();

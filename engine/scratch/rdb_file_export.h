@@ -27,20 +27,22 @@ class RdbFileExport final : public aof::RdbExport {
   void StartFrom(const std::string& checkpoint) override;
   Status Add(const aof::LogBatch& batch, const std::string& file) override;
   bool NeedsRestart() const override { return replay_.NeedsRestart(); }
-  Status EndOfSource() override;
+  Status EndOfSource(const aof::CheckpointSource::Progress& progress) override;
   // This may be called instead of Add and EndOfSource. The functions are those of the first one.
-  Status WriteCheckpoints(std::span<const std::string> checkpoints);
+  Status WriteCheckpoints(std::span<const std::string> checkpoints,
+                          const aof::CheckpointSource::Progress& progress);
   Result<bool> Finish() override;
 
  private:
   std::string TemporaryPath() const { return path_ + ".temp"; }
+  void DiscardReplay();
   void Discard();
-  Status CopyImageOfScratchStore();
 
   FileSystem& files_;
   std::string path_;
   bool valkey_format_ = false;
   bool has_field_expiry_ = false;
+  std::string scratch_;         // This directory holds the replay and its result.
   std::unique_ptr<File> file_;  // It is null unless the temporary file exists.
   ScratchReplay replay_;
 };

@@ -5,10 +5,11 @@
 #include <algorithm>
 
 #include "engine/persistence/directory/checkpoint_map.h"
+#include "engine/scratch/log_filter.h"
 #include "engine/scratch/scratch_store.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/checkpoint_copy.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
-#include "snapshot/env/copy_file.h"
 
 namespace holdfast {
 namespace {
@@ -27,15 +28,22 @@ void ScratchReplay::Discard() {
   needs_restart_ = false;
 }
 
+// The filter keeps what it has learned in earlier passes.
+void ScratchReplay::Select(const aof::KeySelection& selection) {
+  if (filter_ == nullptr) filter_ = std::make_unique<LogFilter>(selection);
+}
+
 void ScratchReplay::Begin(const std::string& prefix, const std::string& checkpoint) {
   Discard();
+  if (filter_ != nullptr) filter_->Restart();
   prefix_ = prefix;
   checkpoint_ = checkpoint;
 }
 
 Status ScratchReplay::OpenStore() {
   if (!checkpoint_.empty()) {
-    const auto metadata = HF_TRY(snapshot::ReadCheckpoint(files_, checkpoint_));
+    const auto metadata =
+        HF_TRY(snapshot::ReadCheckpoint(files_, checkpoint_, snapshot::TableChecks::kNone));
     for (const snapshot::CheckpointDatabase& database : metadata.databases)
       databases_ = std::max(databases_, int64_t{database.database} + 1);
   }
@@ -49,8 +57,10 @@ Status ScratchReplay::OpenStore() {
 
 Status ScratchReplay::Add(const aof::LogBatch& batch, const std::string& file) {
   HF_CHECK(!prefix_.empty() && !needs_restart_);
+  const aof::LogBatch& kept = filter_ != nullptr ? filter_->Apply(batch) : batch;
+  if (filter_ != nullptr && (kept.groups.empty() || filter_->needs_another_pass())) return {};
   if (store_ == nullptr) HF_TRY_STATUS(OpenStore());
-  Status replayed = store_->Replay(batch, file);
+  Status replayed = store_->Replay(kept, file);
   const auto needed = store_->needed_databases();
   if (replayed || !needed) return replayed;
   if (*needed > kMostScratchDatabases) {
@@ -65,6 +75,10 @@ Status ScratchReplay::Add(const aof::LogBatch& batch, const std::string& file) {
 
 Result<std::string> ScratchReplay::Finish() {
   HF_CHECK(!prefix_.empty() && !needs_restart_);
+  if (filter_ != nullptr && filter_->needs_another_pass()) {
+    needs_restart_ = true;
+    return MakeError(ErrorCode::kBusy, "the selected keys depend on keys that were not replayed");
+  }
   if (store_ == nullptr && !checkpoint_.empty()) return checkpoint_;
   if (store_ == nullptr) HF_TRY_STATUS(OpenStore());
   std::string result = prefix_ + "result";
@@ -73,23 +87,30 @@ Result<std::string> ScratchReplay::Finish() {
   return result;
 }
 
-Status ScratchReplay::ReadOwnKeys(const std::string& checkpoint, aof::CheckpointVisitor& visitor) {
+Status ScratchReplay::ReadOwnKeys(const std::string& checkpoint, const aof::KeySelection& selection,
+                                  aof::CheckpointVisitor& visitor,
+                                  const aof::CheckpointSource::Progress& progress) {
   const std::optional<GroupMap> map = HF_TRY(ReadCheckpointMap(files_, checkpoint));
   const commands::ShardSet owned = map ? map->map.ShardsOf(map->name) : ~commands::ShardSet();
   const auto reader = HF_TRY(snapshot::CheckpointReader::Open(files_, checkpoint));
-  const uint32_t shards = reader->metadata().shards;
-  for (const snapshot::CheckpointDatabase& database : reader->metadata().databases) {
-    for (uint32_t shard = 0; shard < shards; ++shard) {
-      if (database.shards[shard].keys > 0 && owned[shard * owned.size() / shards])
-        HF_TRY_STATUS(reader->ReadShards(database, {shard, shard + 1}, visitor));
-    }
-  }
-  return {};
+  if (reader->has_damaged_keys())
+    return MakeError(ErrorCode::kCorruption, "the data set has damaged keys");
+  const auto is_owned = [&owned](size_t slot) { return owned[slot / commands::kSlotsPerShard]; };
+  return reader->ReadSelected(selection, is_owned, visitor, progress);
 }
 
 Status ScratchReplay::CopyCheckpoint(FileSystem& files, const std::string& from,
-                                     const std::string& to) {
-  return snapshot::LinkDirectory(files, from, to);
+                                     const std::string& to,
+                                     const aof::CheckpointSource::Progress& progress) {
+  return snapshot::CopyCheckpointFiles(files, from, to, nullptr, progress);
+}
+
+Status ScratchReplay::BorrowCheckpoint(FileSystem& files, const std::string& from,
+                                       const std::string& to,
+                                       const aof::CheckpointSource::Progress& progress) {
+  HF_CHECK(store_ == nullptr);  // It might still use the tables of the last call.
+  borrowed_tables_ = std::make_unique<snapshot::OpenTableLinks>();
+  return snapshot::CopyCheckpointFiles(files, from, to, borrowed_tables_.get(), progress);
 }
 
 }  // namespace holdfast

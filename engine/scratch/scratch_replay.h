@@ -13,6 +13,10 @@
 
 namespace holdfast {
 
+namespace snapshot {
+class OpenTableLinks;
+}
+class LogFilter;
 class ScratchStore;
 
 class ScratchReplay final : public aof::LogReplay {
@@ -23,16 +27,22 @@ class ScratchReplay final : public aof::LogReplay {
   ScratchReplay(const ScratchReplay&) = delete;
   ScratchReplay& operator=(const ScratchReplay&) = delete;
 
+  void Select(const aof::KeySelection& selection) override;
   void Begin(const std::string& prefix, const std::string& checkpoint) override;
   Status Add(const aof::LogBatch& batch, const std::string& file) override;
   bool NeedsRestart() const override { return needs_restart_; }
   Result<std::string> Finish() override;
   void Discard() override;
-  Status ReadOwnKeys(const std::string& checkpoint, aof::CheckpointVisitor& visitor) override;
-  Status CopyCheckpoint(FileSystem& files, const std::string& from, const std::string& to) override;
+  Status ReadOwnKeys(const std::string& checkpoint, const aof::KeySelection& selection,
+                     aof::CheckpointVisitor& visitor,
+                     const aof::CheckpointSource::Progress& progress) override;
+  Status CopyCheckpoint(FileSystem& files, const std::string& from, const std::string& to,
+                        const aof::CheckpointSource::Progress& progress) override;
+  Status BorrowCheckpoint(FileSystem& files, const std::string& from, const std::string& to,
+                          const aof::CheckpointSource::Progress& progress) override;
 
   const std::string& checkpoint() const { return checkpoint_; }
-  // It is null as long as no command has been added.
+  // It is null as long as no command has been replayed.
   ScratchStore* store() { return store_.get(); }
 
  private:
@@ -45,6 +55,8 @@ class ScratchReplay final : public aof::LogReplay {
   // A log does not say how many databases its server had, so the number grows with each restart.
   int64_t databases_ = 16;
   bool needs_restart_ = false;
+  std::unique_ptr<LogFilter> filter_;  // It is null unless keys are selected.
+  std::unique_ptr<snapshot::OpenTableLinks> borrowed_tables_;
   std::unique_ptr<ScratchStore> store_;
 };
 

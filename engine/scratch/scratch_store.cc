@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <deque>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/replay/bulk_load.h"
 #include "engine/persistence/replay/replay.h"
+#include "engine/persistence/replay/replay_ahead.h"
 #include "engine/persistence/replay/replay_failures.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
@@ -66,6 +68,7 @@ ScratchStore::ScratchStore() : warning_(std::make_unique<LastWarning>()) {}
 
 ScratchStore::~ScratchStore() {
   bulk_.reset();
+  ahead_.reset();
   replayer_.reset();
   if (store_ != nullptr) store_->log().SkipFinalSave();
   store_.reset();
@@ -102,6 +105,7 @@ Result<std::unique_ptr<ScratchStore>> ScratchStore::Open(FileSystem& files,
   store.core().set_importing(true);
   scratch->failures_ = std::make_unique<ReplayFailures>(store.core());
   scratch->replayer_ = std::make_unique<Replayer>(store.execution());
+  scratch->ahead_ = std::make_unique<ReplayAhead>(store.execution());
   if (options.bulk_load) scratch->BeginBulkLoad();
   return scratch;
 }
@@ -135,8 +139,27 @@ Status ScratchStore::Configure(const Options& options) {
   return {};
 }
 
+// The replay reports the commands that cannot be resolved.
+void ScratchStore::LoadColdKeysOf(const aof::LogBatch& batch) {
+  std::deque<ReplayShare> shares(1);
+  for (const aof::LogCommand& logged : batch.commands) {
+    ReplayItem item;
+    item.command.args = batch.Args(logged);
+    item.command.entry = store_->core().table().ResolveOriginal(item.command.args);
+    const commands::CommandEntry* entry = item.command.entry;
+    if (entry == nullptr || !entry->one_key || !entry->ArityFits(item.command.args.size()) ||
+        logged.database >= int64_t{store_->keyspace().databases()})
+      continue;
+    item.database = static_cast<int>(logged.database);
+    item.command.key = store_->keyspace().Handle(item.database, item.command.args[1]);
+    shares.front().items.push_back(std::move(item));
+  }
+  ahead_->Load(shares);
+}
+
 Status ScratchStore::Replay(const aof::LogBatch& batch, const std::string& file) {
   HF_CHECK(replayer_ != nullptr);
+  LoadColdKeysOf(batch);
   for (const aof::LogGroup& group : batch.groups) {
     for (const aof::LogCommand& logged : batch.Commands(group)) {
       if (aof::IsMapCommand(batch.Args(logged))) {
@@ -166,6 +189,7 @@ Status ScratchStore::ReplayCommand(const aof::LogBatch& batch, const aof::LogGro
 }
 
 Store& ScratchStore::EndReplay() {
+  ahead_.reset();
   replayer_.reset();
   store_->core().set_importing(false);
   store_->core().set_loading(false);
@@ -194,13 +218,6 @@ Status ScratchStore::SaveAs(FileSystem& files, const std::string& path) {
 
 keyspace::SpaceId ScratchStore::SpaceOf(int database) {
   return store_->keyspace().SpaceNow(database);
-}
-
-Result<RdbImage> ScratchStore::WriteImage(bool valkey_format) {
-  if (bulk_ != nullptr) HF_TRY_STATUS(bulk_->Finish());
-  RdbImageRequest request;
-  request.valkey_format = valkey_format;
-  return EndReplay().log().WriteRdbImage(request);
 }
 
 }  // namespace holdfast

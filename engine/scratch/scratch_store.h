@@ -13,7 +13,6 @@
 #include "aof/read/log_batch.h"
 #include "engine/config/config.h"
 #include "engine/persistence/key_rebuild.h"
-#include "engine/persistence/save/rdb_image.h"
 #include "engine/system_clock.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
@@ -21,6 +20,7 @@
 namespace holdfast {
 
 class BulkLoad;
+class ReplayAhead;
 class Replayer;
 class ReplayFailures;
 class Store;
@@ -34,7 +34,7 @@ class ScratchStore final : public ReplayTarget {
     // The checkpoint is linked without being verified, and may have damaged tables and keys.
     bool in_place = false;
     uint64_t memory_bytes = uint64_t{64} << 20;
-    // Large collections load faster with this, but are complete only after WriteImage or SaveAs.
+    // Large collections load faster with this, but are complete only after SaveAs.
     bool bulk_load = false;
     // The order of the keys depends on it. If it is empty, it is the checkpoint's or a random one.
     std::optional<aof::HashKey> hash_key = {};
@@ -48,8 +48,6 @@ class ScratchStore final : public ReplayTarget {
   Status Replay(const aof::LogBatch& batch, const std::string& file) override;
   // After Replay has failed for lack of databases, this is a lower bound of the number needed.
   std::optional<int64_t> needed_databases() const { return needed_databases_; }
-  // Ends the replay. The image stays valid after the store has been destroyed.
-  Result<RdbImage> WriteImage(bool valkey_format);
   // Ends the replay, and moves a checkpoint of the result to `path` on the same file system. The
   // store can then only be destroyed.
   Status SaveAs(FileSystem& files, const std::string& path);
@@ -66,6 +64,7 @@ class ScratchStore final : public ReplayTarget {
   Status Save();
   Status Configure(const Options& options);
   void BeginBulkLoad();
+  void LoadColdKeysOf(const aof::LogBatch& batch);
   Status ReplayCommand(const aof::LogBatch& batch, const aof::LogGroup& group,
                        const aof::LogCommand& logged, const std::string& file);
 
@@ -77,6 +76,7 @@ class ScratchStore final : public ReplayTarget {
   std::unique_ptr<Store> store_;
   std::unique_ptr<ReplayFailures> failures_;
   std::unique_ptr<Replayer> replayer_;
+  std::unique_ptr<ReplayAhead> ahead_;
   std::unique_ptr<BulkLoad> bulk_;
   std::optional<int64_t> needed_databases_;
 };

@@ -30,6 +30,12 @@ bool Link(const std::string& from, const std::string& to) {
   return rocksdb::Env::Default()->LinkFile(from, to).ok();
 }
 
+bool ListsSameFile(const CheckpointMetadata& metadata, const CheckpointFileEntry& entry) {
+  const auto found =
+      std::ranges::lower_bound(metadata.files, entry.name, {}, &CheckpointFileEntry::name);
+  return found != metadata.files.end() && *found == entry;
+}
+
 constexpr char kUnfinishedEnd[] = ".unfinished";
 // Which a file system of its own has from the beginning.
 constexpr char kLostAndFound[] = "lost+found";
@@ -179,7 +185,8 @@ class TargetDirectory final : public Backup {
       HF_TRY_STATUS(WriteSpareFile(files_, path_));
       for (const std::string& made : {path_, WorkDirectory()})
         HF_TRY_STATUS(files_.SyncDirectory(made));
-      return VerifyCheckpoint(files_, path_, go_on);
+      return VerifyCheckpoint(files_, path_, go_on,
+                              verified_before_ ? &*verified_before_ : nullptr);
     };
     Status taken = take_and_verify();
     // The damage may be in a table of the earlier backup, which would fail every later one too.
@@ -210,7 +217,8 @@ class TargetDirectory final : public Backup {
           whole.error().code,
           whole.error().message + ". BACKUP TO <new directory> PARTIAL saves the rest");
     }
-    std::optional<CheckpointMetadata> before;
+    std::optional<CheckpointMetadata>& before = verified_before_;
+    before.reset();
     std::string before_path;
     if (earlier_ && trusts_earlier_) {
       if (!earlier_->base) {
@@ -239,7 +247,7 @@ class TargetDirectory final : public Backup {
         continue;
       }
       if (Link(from, to)) continue;
-      const bool there = before && std::ranges::find(before->files, entry) != before->files.end();
+      const bool there = before && ListsSameFile(*before, entry);
       if (there && Link(JoinPath(before_path, entry.name), to)) {
         has_linked_earlier_ = true;
         continue;
@@ -320,6 +328,7 @@ class TargetDirectory final : public Backup {
   uint64_t bytes_to_verify_ = 0;
   std::string path_;  // of the checkpoint or the base that is made
   std::optional<aof::Manifest> earlier_;
+  std::optional<CheckpointMetadata> verified_before_;  // This is the earlier backup's checkpoint.
   std::unique_ptr<FileLock> lock_;
 };
 

@@ -1,20 +1,26 @@
-// Reads a whole checkpoint where it lies, changing nothing there: verifies every byte of it and
-// gives its rows in key order, for aof-check, exports and tests. To serve from a checkpoint, open a
+// Reads a checkpoint where it lies, and changes nothing there. It gives all rows in key order or
+// some of them, for aof-check, backups, exports and tests. To serve from a checkpoint, open a
 // LiveTier with it.
 //
-// Owned by one thread. Memory: a table's block, a row or a chunk of a long value, and two counters
-// for each database and shard, whatever the size of the checkpoint. Errors: kCorruption and
-// kUnsupported name the checkpoint, and the table or the key; kIoError.
+// One thread owns and uses it. Besides what RocksDB keeps for each table, it needs a few megabytes,
+// whatever the size of the checkpoint. The errors kCorruption and kUnsupported name the checkpoint,
+// and the table or the key. It also fails with kIoError.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "aof/check/checkpoint_source.h"
+#include "aof/check/key_selection.h"
 #include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/checkpoint/selection_plan.h"
 #include "snapshot/format/cold_row.h"
 
 namespace holdfast::snapshot {
@@ -51,11 +57,15 @@ class CheckpointReader final : public aof::CheckpointSource {
   bool OpensInServer() override { return OpenRows().has_value(); }
   bool damage_is_restorable() const override { return damage_is_restorable_; }
   Status CheckCopies() const override;
+  Status CheckTableEnds() override;
   Status Read(aof::CheckpointVisitor& visitor, const Progress& progress) override;
 
   const CheckpointMetadata& metadata() const { return metadata_; }
   // Read and ReadStored refuse a checkpoint that has damaged keys. After this they leave them out.
   void SkipDamagedKeys() { skips_damaged_keys_ = true; }
+  // Names an earlier checkpoint of the same store that was verified. For a visitor that needs no
+  // values, Read then checks only the blocks of the values that lie in the tables of both.
+  void CompareWith(CheckpointMetadata earlier) { earlier_ = std::move(earlier); }
   // Gives the keys of one of the metadata's databases. Unlike Read, it verifies only what it reads.
   using TakeStored = std::function<Status(const StoredKey& key)>;
   Status ReadStored(const CheckpointDatabase& database, const TakeStored& take);
@@ -68,31 +78,41 @@ class CheckpointReader final : public aof::CheckpointSource {
   // Gives the keys of these shards as Read does, but verifies only what it reads.
   Status ReadShards(const CheckpointDatabase& database, ShardRange shards,
                     aof::CheckpointVisitor& visitor);
+  // Gives the selected keys of the included slots. It reads and verifies only the rows that may
+  // match, and the values of those that do.
+  Status ReadSelected(const aof::KeySelection& selection,
+                      const std::function<bool(size_t)>& includes_slot,
+                      aof::CheckpointVisitor& visitor, const Progress& progress);
 
  private:
   struct Rows;
-  using TakeRow = std::function<Status(const ColdKey& key, const ColdRow& row)>;
+  struct Walk;
+  class Meter;
   CheckpointReader(FileSystem& files, std::string path, CheckpointMetadata metadata);
 
-  Status CheckTableEnds();
   Status OpenRows();
-  Status VerifyTables(const Progress& progress);
-  Status ReadDatabase(const CheckpointDatabase& database, ShardRange shards, const TakeRow& take,
-                      const Progress& progress);
+  Status ReadAllRows(aof::CheckpointVisitor& visitor, Walk walk);
+  Status ReadRange(const CheckpointDatabase& database, OrderSpan range, const Walk& walk);
+  Status LookUp(const CheckpointDatabase& database, std::span<const std::string> names,
+                const Walk& walk);
+  Status TakeRow(const CheckpointDatabase& database, const ColdKey& key, const ColdRow& row,
+                 bool reads_value, const Walk& walk);
   Status CheckRow(const ColdKey& key, const ColdRow& row) const;
   Status ReadParts(const ColdRow& row, const std::function<Status(std::string_view)>& take);
   Status ReadRow(const CheckpointDatabase& database, const ColdKey& key, const ColdRow& row,
-                 aof::CheckpointVisitor& visitor);
+                 bool reads_value, aof::CheckpointVisitor& visitor);
   Status ReadCollection(const ColdKey& key, const ColdRow& row, aof::CheckpointVisitor& visitor);
-  Status CheckCounts(const CheckpointDatabase& database, ShardRange shards,
+  Status CheckCounts(const CheckpointDatabase& database, OrderSpan range,
                      const std::vector<CheckpointCounts>& found) const;
+  std::unexpected<Error> WrongKey(const CheckpointDatabase& database, const ColdKey& key,
+                                  Error error) const;
   std::unexpected<Error> Wrong(Error error) const;
 
   FileSystem& files_;
   const std::string path_;
   const CheckpointMetadata metadata_;
   uint64_t table_bytes_ = 0;
-  uint64_t rows_read_ = 0;
+  std::optional<CheckpointMetadata> earlier_;
   bool skips_damaged_keys_ = false;
   bool damage_is_restorable_ = false;
   std::unique_ptr<Rows> rows_;
@@ -102,9 +122,10 @@ class CheckpointReader final : public aof::CheckpointSource {
 Status VerifyDataSet(FileSystem& files, const std::string& path,
                      const aof::CheckpointSource::Progress& progress);
 // The same, and the hot list and both copies of the dictionaries. It accepts the damaged keys that
-// the checkpoint lists.
+// the checkpoint lists. CheckpointReader::CompareWith describes `earlier`.
 Status VerifyCheckpoint(FileSystem& files, const std::string& path,
-                        const aof::CheckpointSource::Progress& progress);
+                        const aof::CheckpointSource::Progress& progress,
+                        const CheckpointMetadata* earlier = nullptr);
 
 // What the log's checker opens checkpoints with. They skip their damaged keys.
 aof::CheckpointOpener Checkpoints();

@@ -96,6 +96,7 @@ void RdbWriter::Select(uint32_t database) {
 }
 
 void RdbWriter::BeginKey(const RdbKey& key, RdbType type) {
+  ++keys_;
   Select(key.database);
   if (key.expiry_ms != memtable::kNoExpiry) {
     out_.PutByte(kExpiryOpcode);

@@ -60,6 +60,8 @@ class RdbWriter {
   // A large value of a type that has a codec is added with this instead. It may have cold pages.
   Status AddModuleValue(const RdbKey& key, const memtable::CollectionView& value);
 
+  uint64_t keys() const { return keys_; }
+
   // Settles the version and appends the checksum. It does not sync the file.
   Result<RdbSummary> Finish();
 
@@ -73,6 +75,7 @@ class RdbWriter {
   RdbOutput out_;
   const bool valkey_format_;
   std::optional<uint32_t> database_;
+  uint64_t keys_ = 0;
   bool has_field_expiry_ = false;
   bool has_module_types_ = false;
   bool has_own_types_ = false;

@@ -250,7 +250,10 @@ def case_a_backup_is_one_unit(stage):
     for table in folder.glob("b/*/*/*.sst"):
         table.write_bytes(b"damage" + table.read_bytes()[6:])
     run_checker(node, folder, status=1)
+    selection = ("--match", "*", "--export", Path(stage.folder, "keys.resp"), folder)
+    run_checker(node, *selection, status=1)
     node.tool("backup", folder)
+    expect("a selection needs no full check", "partly verified" in run_checker(node, *selection))
     for option, name in ("--export", "all.aof"), ("--export-rdb", "all.rdb"):
         run_checker(node, option, Path(stage.folder, name), folder)
         expect_import(b"new", Path(stage.folder, name))

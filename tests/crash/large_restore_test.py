@@ -206,13 +206,11 @@ def case_older_checkpoint_replaces_damage(binary, folder):
 
 
 def case_values_are_read_together(binary, folder):
-    """A new process has an empty cache, so the data need not be larger than that."""
-    disk = SlowDisk(folder)
-    for name, commands, most_waits in (
-            ("strings", strings("key:", 800, 5000), 200),
-            ("small lists", lists("list:", 600, 6), 150),
-            ("lists in pages", lists("list:", 50, 90), 250),
-            ("one list", lists("list:", 1, 5000), 250)):
+    disk = SlowDisk(folder, cache_bytes=5 << 20)
+    for name, commands in (("strings", strings("key:", 1600, 5000)),
+                           ("small lists", lists("list:", 1500, 6)),
+                           ("lists in pages", lists("list:", 100, 90)),
+                           ("one list", lists("list:", 1, 9000))):
         with ServerProcess(binary, QUIET) as server:
             send(server, *commands, ("SAVE",))
             kill_and_trim(server)
@@ -220,7 +218,7 @@ def case_values_are_read_together(binary, folder):
                 output = Path(folder, "output")
                 check(*mode, *([output] if mode else []), server.folder, disk=disk)
                 output.unlink(missing_ok=True)
-                expect(f"{name} with {mode} take {disk.counts()}", disk.counts().waits < most_waits)
+                expect(f"{name} with {mode} take {disk.counts()}", disk.counts().waits < 250)
 
 
 def case_repeated_backup(binary, folder):

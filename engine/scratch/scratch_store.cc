@@ -160,7 +160,12 @@ void ScratchStore::LoadColdKeysOf(const aof::LogBatch& batch) {
 Status ScratchStore::Replay(const aof::LogBatch& batch, const std::string& file) {
   HF_CHECK(replayer_ != nullptr);
   LoadColdKeysOf(batch);
+  ColdPrefetcher& prefetcher = replayer_->cold_prefetcher();
   for (const aof::LogGroup& group : batch.groups) {
+    if (prefetcher.IsDueBefore(group.command_count)) {
+      prefetcher.AddFrom(batch, group.first_command);
+      prefetcher.Read();
+    }
     for (const aof::LogCommand& logged : batch.Commands(group)) {
       if (aof::IsMapCommand(batch.Args(logged))) {
         HF_TRY_STATUS(KeepLoggedMap(store_->core(), batch.Args(logged), file));
@@ -170,6 +175,7 @@ Status ScratchStore::Replay(const aof::LogBatch& batch, const std::string& file)
       HF_TRY_STATUS(ReplayCommand(batch, group, logged, file));
     }
   }
+  prefetcher.Release();
   return {};
 }
 

@@ -24,6 +24,11 @@ void ColdPrefetcher::Add(int64_t database, std::span<const std::string_view> arg
   window_.push_back({.database = database, .args = args});
 }
 
+void ColdPrefetcher::AddFrom(const aof::LogBatch& batch, size_t first) {
+  for (size_t i = first; i < batch.commands.size() && WantsMore(); ++i)
+    Add(batch.commands[i].database, batch.Args(batch.commands[i]));
+}
+
 void ColdPrefetcher::Read() {
   HF_CHECK(pins_ == nullptr);
   KeyLoader& loader = thread_.loader;

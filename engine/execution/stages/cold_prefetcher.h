@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "aof/read/log_batch.h"
 #include "engine/execution/state/thread_state.h"
 
 namespace holdfast {
@@ -38,6 +39,8 @@ class ColdPrefetcher {
   bool WantsMore() const { return window_.size() < kWindowCommands + next_commands_; }
   // The arguments must stay valid until Read returns. They need not be a valid command.
   void Add(int64_t database, std::span<const std::string_view> args);
+  // Adds the commands of a batch from the index `first` on, while WantsMore.
+  void AddFrom(const aof::LogBatch& batch, size_t first);
   void Read();
   // Unpins the keys. Call it before the thread waits for more commands.
   void Release();

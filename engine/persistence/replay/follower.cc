@@ -35,11 +35,7 @@ Status Follower::Apply(std::span<const FollowedFrame> frames,
 void Follower::PrefetchColdKeys(const aof::LogGroup& group, std::span<const FollowedFrame> later) {
   ColdPrefetcher& prefetcher = replayer_.cold_prefetcher();
   if (!prefetcher.IsDueBefore(group.command_count)) return;
-  const auto add = [&prefetcher](const aof::LogBatch& batch, size_t first) {
-    for (size_t i = first; i < batch.commands.size() && prefetcher.WantsMore(); ++i)
-      prefetcher.Add(batch.commands[i].database, batch.Args(batch.commands[i]));
-  };
-  add(batch_, group.first_command);
+  prefetcher.AddFrom(batch_, group.first_command);
   std::deque<aof::LogBatch> batches;
   for (size_t i = 0; i < later.size() && prefetcher.WantsMore(); ++i) {
     aof::LogBatch& batch = batches.emplace_back();
@@ -47,7 +43,7 @@ void Follower::PrefetchColdKeys(const aof::LogGroup& group, std::span<const Foll
     uint32_t database = 0;
     if (aof::ScanGroups(later[i].payload, 0, database, batch).stop != aof::GroupScan::Stop::kEnd)
       break;
-    add(batch, 0);
+    prefetcher.AddFrom(batch, 0);
   }
   prefetcher.Read();
 }

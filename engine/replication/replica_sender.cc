@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 #include <future>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -225,7 +224,8 @@ Status ReplicaSender::SendFile(const RdbImage& image) {
 
 Status ReplicaSender::SendStream() {
   HF_CHECK(attached_);
-  std::optional<int64_t> stalled_since_ms;
+  bool is_stalled = false;
+  int64_t stalled_since_ms = 0;
   while (true) {
     HF_TRY_STATUS(Check());
     Obstacle obstacle = Obstacle::kNone;
@@ -239,12 +239,12 @@ Status ReplicaSender::SendStream() {
       log_position = piece_log_position_;
       idle_ = obstacle == Obstacle::kNone;
     }
-    if (obstacle != Obstacle::kNoRoom) stalled_since_ms.reset();
+    const bool was_stalled = std::exchange(is_stalled, obstacle == Obstacle::kNoRoom);
     if (obstacle == Obstacle::kNone) {
       core_.feed().Await(plan_.session_id, commands::IoTimeout::kCheckInterval);
     } else if (obstacle == Obstacle::kNoRoom) {
-      if (!stalled_since_ms) stalled_since_ms = core_.clock().MonotonicMs();
-      HF_TRY_STATUS(CheckStall(*stalled_since_ms));
+      if (!was_stalled) stalled_since_ms = core_.clock().MonotonicMs();
+      HF_TRY_STATUS(CheckStall(stalled_since_ms));
       output_.AwaitRoom();
     } else if (obstacle == Obstacle::kLog && !core_.log().WaitFor(log_position)) {
       std::this_thread::sleep_for(std::chrono::milliseconds(1));

@@ -36,6 +36,7 @@ void LogFilter::Restart() {
 }
 
 const aof::LogBatch& LogFilter::Apply(const aof::LogBatch& batch) {
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): any result refers to `batch`.
   if (tracks_all_) return batch;
   kept_.Clear();
   kept_.source = batch.source;

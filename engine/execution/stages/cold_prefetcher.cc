@@ -25,6 +25,7 @@ void ColdPrefetcher::Add(int64_t database, std::span<const std::string_view> arg
 }
 
 void ColdPrefetcher::AddFrom(const aof::LogBatch& batch, size_t first) {
+  HF_CHECK(first <= batch.commands.size());
   for (size_t i = first; i < batch.commands.size() && WantsMore(); ++i)
     Add(batch.commands[i].database, batch.Args(batch.commands[i]));
 }

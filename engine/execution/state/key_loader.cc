@@ -445,6 +445,7 @@ bool KeyLoader::AddWantedAhead(LoadSet& set) {
 std::shared_ptr<LoadSet> KeyLoader::ReadAhead(size_t count,
                                               const std::function<void(size_t)>& want) {
   constexpr int kMostRounds = 6;
+  HF_CHECK(!script_.abortable());  // It may block.
   std::shared_ptr<LoadSet> pins;
   for (int round = 0; round < kMostRounds; ++round) {
     auto set = std::make_shared<LoadSet>(nullptr);
@@ -466,6 +467,7 @@ std::shared_ptr<LoadSet> KeyLoader::ReadAhead(size_t count,
 
 // A session that has loads is retrying, or has looked ahead at this script already.
 bool KeyLoader::FetchBeforeScript(Session& session, const PreparedCommand& script) {
+  HF_DCHECK(script_.MustPark(session));
   if (session.loads != nullptr || script.key.shard == nullptr || keyspace_.cold_store() == nullptr)
     return false;
   KeyHandle first = script.key;
@@ -484,6 +486,7 @@ bool KeyLoader::FetchBeforeScript(Session& session, const PreparedCommand& scrip
 
 // The step still needs its own list of wanted keys.
 void KeyLoader::AddDeclaredKeys(LoadSet& set) {
+  HF_CHECK(script_.running() && !set.started());
   std::vector<WantedKey> of_step = std::exchange(wanted_, {});
   WantDeclaredKeys(declared_.database, *declared_.script->entry, declared_.script->args,
                    declared_.next);

@@ -26,10 +26,21 @@ bool FitsWithMargin(uint64_t bytes, uint64_t limit) {
 // Files of the stream lower the limits that follow from the volume. A cache keeps its keys while
 // its limit is above `max-disk`, or while they take less than three quarters of it.
 bool VolumeSufficesForStore(const VolumeBudget& volume, uint64_t max_disk, bool drops_keys) {
-  const uint64_t needed = volume.usage.total + volume.usage.pending + volume.usage.compacting;
+  // The total includes what the running compactions have written so far.
+  const DiskUsage& usage = volume.usage;
+  const uint64_t needed =
+      std::max(usage.total, usage.tier + usage.outside + usage.compacting) + usage.pending;
   if (!FitsWithMargin(needed, volume.Limit())) return false;
   return !drops_keys || FitsWithMargin(needed, volume.CacheLimit() / 4 * 3) ||
          (max_disk != 0 && FitsWithMargin(max_disk, volume.CacheLimit()));
+}
+
+// The replica's own RDB file may have taken the space. Small files of the stream then stay and stop
+// growing, because another attempt would end in the same way.
+bool IsWorthFreeing(Core& core, uint64_t bytes) {
+  constexpr uint64_t kPartOfFreeSpace = 16;
+  const uint64_t free_bytes = core.file_system().FreeBytes(core.config().Text("dir")).value_or(0);
+  return bytes >= free_bytes / kPartOfFreeSpace;
 }
 
 std::unexpected<Error> ExceedsOutputLimit(std::string_view kind) {
@@ -116,8 +127,10 @@ Status WaitingStream::Spill(bool yields_space) {
   for (int i = 0; spills_ && i < kMostPieces; ++i) {
     const bool is_due = ReadFeed(0).value_or(ChangeFeed::Piece{}).unread_bytes > kUnspilledBytes;
     if (!is_due && disk_bytes() == 0) break;
-    if (const Status volume = CheckVolume(); !volume)
-      return yields_space || disk_bytes() == 0 ? HandleLackOfSpace(volume.error()) : Status();
+    if (const Status volume = CheckVolume(); !volume) {
+      const bool gives_up = yields_space && IsWorthFreeing(core_, disk_bytes());
+      return gives_up || disk_bytes() == 0 ? HandleLackOfSpace(volume.error()) : Status();
+    }
     if (!is_due || !spool_->CheckSpace()) break;
     const Result<ChangeFeed::Piece> piece = ReadFeed(kPieceBytes);
     if (!piece || !piece->bytes) break;

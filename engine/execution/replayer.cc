@@ -69,7 +69,7 @@ void Replayer::BeginFollowing() {
 void Replayer::EndFollowing() {
   HF_CHECK(following_ && writer_.thread.log.group().Empty());
   following_ = false;
-  cold_prefetcher_.Release();
+  cold_prefetcher_.ForgetWindow();
   writer_.thread.EndTurn();
 }
 

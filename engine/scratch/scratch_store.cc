@@ -175,7 +175,6 @@ Status ScratchStore::Replay(const aof::LogBatch& batch, const std::string& file)
       HF_TRY_STATUS(ReplayCommand(batch, group, logged, file));
     }
   }
-  prefetcher.Release();
   return {};
 }
 

@@ -61,7 +61,7 @@ bool ValueReader::RequestString(const ColdHeader& header) {
                                     ChunksOf(header.payload_bytes));
 }
 
-// A closed table cannot join a batch, so it is opened.
+// A batch leaves out a value whose table is closed, or that is the only one to be missing.
 bool ValueReader::StartReading(std::span<const ColdHeader> headers) {
   bool were_cached = true;
   const auto request = [&](size_t i) {
@@ -73,6 +73,9 @@ bool ValueReader::StartReading(std::span<const ColdHeader> headers) {
     PieceTables& tables = database_.piece_family->tables();
     if (const PieceTables::Table table = tables.TableOfString(headers[i].value_id))
       tables.Open(*table, /*only_cached=*/false);
+    ReadBatch alone;
+    RequestString(headers[i]);
+    alone.Start();
   });
   return were_cached;
 }

@@ -1,7 +1,7 @@
 #include "engine/execution/stages/cold_prefetcher.h"
 
 #include <algorithm>
-#include <utility>
+#include <memory>
 
 #include "engine/core/core.h"
 #include "holdfast/check.h"
@@ -16,7 +16,6 @@ constexpr int kMostHotWindows = 4;
 
 void ColdPrefetcher::BeginWindow(size_t commands) {
   HF_CHECK(window_.empty());
-  Release();
   next_commands_ = commands;
 }
 
@@ -31,24 +30,24 @@ void ColdPrefetcher::AddFrom(const aof::LogBatch& batch, size_t first) {
 }
 
 void ColdPrefetcher::Read() {
-  HF_CHECK(pins_ == nullptr);
+  HF_CHECK(remainder_ < divisor_);
   KeyLoader& loader = thread_.loader;
-  pins_ = loader.ReadAhead(window_.size(), [&](size_t i) {
+  std::shared_ptr<keyspace::LoadSet> pins = loader.ReadAhead(window_.size(), [&](size_t i) {
     const auto [database, args] = window_[i];
     if (args.empty() || database < 0 || database >= thread_.keyspace.databases()) return;
     if (const commands::CommandEntry* entry = thread_.core.table().ResolveOriginal(args))
       loader.WantKeysAhead(static_cast<int>(database), *entry, args);
+    for (KeyLoader::WantedKey& wanted : loader.wanted()) {
+      if (wanted.key.shard->index % divisor_ != remainder_)
+        wanted = {.key = wanted.key, .need = keyspace::Need::kNothing};
+    }
   });
+  loader.Release(pins);
   const bool has_read = loader.blocking_reads() != reads_seen_;
   reads_seen_ = loader.blocking_reads();
   windows_left_ = has_read ? kMostHotWindows : std::max(windows_left_ - 1, 0);
   covered_ = window_.size() - std::min(window_.size(), next_commands_);
   window_.clear();
-}
-
-void ColdPrefetcher::Release() {
-  covered_ = 0;
-  thread_.loader.Release(pins_);
 }
 
 }  // namespace holdfast

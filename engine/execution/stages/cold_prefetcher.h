@@ -1,13 +1,13 @@
 // Reads the cold keys of upcoming commands together, for a thread that applies a log. Looking at
 // the commands costs time, so it does that only after a command has had to read the tier.
 //
-// One thread uses it, under no shard's lock. It reports no errors, because a command reads for
-// itself whatever is missing when it runs.
+// It pins nothing, so it keeps neither a large value in memory nor the error of a damaged key. A
+// command reads for itself whatever is missing when it runs, and then finds it in the page cache.
+// One thread uses this class, under no shard's lock.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -20,9 +20,13 @@ namespace holdfast {
 class ColdPrefetcher {
  public:
   explicit ColdPrefetcher(ThreadState& thread) : thread_(thread) {}
-  ~ColdPrefetcher() { Release(); }
-  ColdPrefetcher(const ColdPrefetcher&) = delete;
-  ColdPrefetcher& operator=(const ColdPrefetcher&) = delete;
+
+  // From now on it reads only the shards whose index leaves this remainder. Other threads apply the
+  // other shards, and must not be handed a read that failed before they repaired its table.
+  void LimitToShards(size_t divisor, size_t remainder) {
+    divisor_ = divisor;
+    remainder_ = remainder;
+  }
 
   // The caller is about to apply so many commands. If the result is true, it first adds these and
   // the following ones while WantsMore, and then calls Read.
@@ -42,8 +46,8 @@ class ColdPrefetcher {
   // Adds the commands of a batch from the index `first` on, while WantsMore.
   void AddFrom(const aof::LogBatch& batch, size_t first);
   void Read();
-  // Unpins the keys. Call it before the thread waits for more commands.
-  void Release();
+  // Call it if the next commands are not those that were added.
+  void ForgetWindow() { covered_ = 0; }
 
  private:
   static constexpr size_t kWindowCommands = 256;
@@ -57,7 +61,8 @@ class ColdPrefetcher {
 
   ThreadState& thread_;
   std::vector<Upcoming> window_;
-  std::shared_ptr<keyspace::LoadSet> pins_;
+  size_t divisor_ = 1;
+  size_t remainder_ = 0;
   size_t next_commands_ = 0;
   size_t covered_ = 0;  // So many of the next commands have been looked at.
   int windows_left_ = 0;

@@ -479,8 +479,9 @@ bool KeyLoader::FetchBeforeScript(Session& session, const PreparedCommand& scrip
   if ((table != nullptr && table->Find(first.ref) != nullptr) ||
       !first.shard->residency->MayBeCold(first.database, first.ref))
     return false;
-  // The caller looks ahead from this command on, as it does for every command that it parks.
+  locks.Release();
   session.loads = std::make_shared<LoadSet>(session.load_listener);
+  LookAhead(session, script);
   return true;
 }
 

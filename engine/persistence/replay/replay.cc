@@ -84,8 +84,10 @@ class Dealer {
                .apply = [this](aof::LogBatch batch) { return DealSorted(std::move(batch)); },
                .log = nullptr,
                .proceed = [progress] { return CheckNotCancelled(progress); }}) {
-    for (size_t i = 0; i < workers; ++i)
-      workers_.push_back(std::make_unique<ReplayWorker>(execution, sources, progress));
+    for (size_t i = 0; i < workers; ++i) {
+      const ReplayWorker::Position position{.index = i, .workers = workers};
+      workers_.push_back(std::make_unique<ReplayWorker>(execution, sources, progress, position));
+    }
     shares_.resize(workers);
   }
 

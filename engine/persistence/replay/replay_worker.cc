@@ -59,8 +59,9 @@ void Rendezvous::Release() {
 void Rendezvous::Await() { released_.wait(false, std::memory_order_acquire); }
 
 ReplayWorker::ReplayWorker(Execution& execution, const std::vector<aof::LogSource>& sources,
-                           const ReplayProgress* progress)
+                           const ReplayProgress* progress, Position position)
     : execution_(execution),
+      position_(position),
       sources_(sources),
       progress_(progress),
       max_held_bytes_(MostHeldBytes(execution.core().keyspace().budget())),
@@ -107,6 +108,7 @@ std::deque<ReplayShare> ReplayWorker::TakeAll() {
 void ReplayWorker::Run() {
   NameThisThread("replay");
   Replayer replayer(execution_);
+  replayer.cold_prefetcher().LimitToShards(position_.workers, position_.index);
   ReplayAhead ahead(execution_);
   for (auto shares = TakeAll(); !shares.empty(); shares = TakeAll()) {
     if (!Stops()) ahead.Load(shares);
@@ -132,17 +134,19 @@ void ReplayWorker::Apply(Replayer& replayer, ReplayShare& share) {
     for (size_t j = i; j < end; ++j) window.push_back(share.items[j].command);
     replayer.Prefetch(window);
     for (size_t j = i; j < end; ++j) {
-      if (replayer.cold_prefetcher().IsDueBefore(1) && !Stops())
+      if (replayer.cold_prefetcher().IsDueBefore(1) && !Stops()) {
         PrefetchColdKeys(replayer.cold_prefetcher(), std::span(share.items).subspan(j));
+        if (tier != nullptr) bytes_read = tier->BytesRead();
+      }
       ApplyItem(replayer, share, share.items[j]);
       if (tier == nullptr) continue;
       const uint64_t before = std::exchange(bytes_read, tier->BytesRead());
       if (bytes_read - before < kLargeValueBytes) continue;
       GroupByKey(std::span(share.items).subspan(j + 1));
+      replayer.cold_prefetcher().ForgetWindow();
       tier = nullptr;
     }
   }
-  replayer.cold_prefetcher().Release();
 }
 
 bool ReplayWorker::Stops() const {

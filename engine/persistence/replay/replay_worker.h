@@ -25,9 +25,15 @@ struct ReplayProgress;
 
 class ReplayWorker {
  public:
+  // It has the shards whose index, divided by `workers`, leaves the remainder `index`.
+  struct Position {
+    size_t index = 0;
+    size_t workers = 1;
+  };
+
   // `progress`: whose `cancelled` ends the work; null: nobody cancels it.
   ReplayWorker(Execution& execution, const std::vector<aof::LogSource>& sources,
-               const ReplayProgress* progress);
+               const ReplayProgress* progress, Position position);
   ~ReplayWorker();  // Finish was called, or what is queued is dropped
   ReplayWorker(const ReplayWorker&) = delete;
   ReplayWorker& operator=(const ReplayWorker&) = delete;
@@ -53,6 +59,7 @@ class ReplayWorker {
   void ApplyItem(Replayer& replayer, const ReplayShare& share, const ReplayItem& item);
 
   Execution& execution_;
+  const Position position_;
   const std::vector<aof::LogSource>& sources_;
   const ReplayProgress* progress_;
   const uint64_t max_held_bytes_;  // or one batch

@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <fmt/core.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include <utility>
 
 #include "aof/posix_file_system.h"
+#include "holdfast/check.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -42,13 +44,15 @@ TableInodes InodesOfTables(const std::string& directory) {
   TableInodes inodes;
   DIR* stream = ::opendir(directory.c_str());
   if (stream == nullptr) return inodes;
+  const int parent = ::dirfd(stream);
+  HF_CHECK(parent >= 0);
   struct stat facts = {};
   bool trusts_listing = false;
   while (const dirent* entry = ::readdir(stream)) {
     if (!std::string_view(entry->d_name).ends_with(".sst")) continue;
     if (trusts_listing && entry->d_type == DT_REG) {
       inodes[entry->d_name] = {facts.st_dev, entry->d_ino};
-    } else if (::fstatat(::dirfd(stream), entry->d_name, &facts, 0) == 0) {
+    } else if (::fstatat(parent, entry->d_name, &facts, 0) == 0) {
       trusts_listing = inodes.empty() && entry->d_type == DT_REG && facts.st_ino == entry->d_ino;
       inodes[entry->d_name] = {facts.st_dev, facts.st_ino};
     }
@@ -65,7 +69,7 @@ void PrefetchTableEnds(const std::string& directory, std::span<const std::string
   size_t started = 0;
   for (const std::string& name : names) {
     if (name.ends_with(".sst"))
-      PrefetchTableEnd(directory + '/' + name, ++started % kTableEndsPerBatch == 0);
+      PrefetchTableEnd(fmt::format("{}/{}", directory, name), ++started % kTableEndsPerBatch == 0);
   }
 }
 

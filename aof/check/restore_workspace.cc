@@ -1,8 +1,12 @@
 #include "aof/check/restore_workspace.h"
 
 #include <fmt/core.h>
+#include <sys/resource.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <filesystem>
+#include <ranges>
 #include <system_error>
 #include <vector>
 
@@ -24,11 +28,19 @@ Status RemoveRestoreFiles(const std::string& directory) {
                    fmt::format("cannot empty {}: {}", directory, failed.message()));
 }
 
+// The links to open tables take another quarter of the file descriptors.
+std::ptrdiff_t MostPinnedFiles() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return PTRDIFF_MAX;
+  return static_cast<std::ptrdiff_t>(limit.rlim_cur / 2);
+}
+
 }  // namespace
 
 RestoreWorkspace::~RestoreWorkspace() {
   if (lock_ != nullptr) {
     replay_.Discard();
+    files_.UnpinAll();  // The removal needs file descriptors.
     static_cast<void>(RemoveRestoreFiles(directory_));
     static_cast<void>(files_.Unlink(JoinPath(directory_, kRestoreLock)));
   }
@@ -84,15 +96,18 @@ bool RestoreWorkspace::SwitchToFullCheck(const Error& error) {
   return true;
 }
 
-// RocksDB opens tables by their paths, so a checkpoint needs a copy. All files are opened first,
-// because copying them to another file system takes long.
+// RocksDB opens tables by their paths, so a checkpoint needs a copy. Its files are opened first,
+// because copying them to another file system takes long. If they are too many, those that are
+// copied last are opened.
 Status RestoreWorkspace::Pin(const LogLocation& location) {
   if (!location.checkpoint) return files_.PinLog(location.sources);
   const std::string checkpoint = JoinPath(location.directory, location.checkpoint->name);
   for (const LogSource& source : location.sources) HF_TRY_STATUS(files_.Pin(source.path));
   if (HF_TRY(files_.IsDirectory(checkpoint))) {
     const std::vector<std::string> names = HF_TRY(files_.List(checkpoint));
-    for (const std::string& name : names) HF_TRY_STATUS(files_.Pin(JoinPath(checkpoint, name)));
+    for (const std::string& name :
+         names | std::views::reverse | std::views::take(MostPinnedFiles()))
+      HF_TRY_STATUS(files_.Pin(JoinPath(checkpoint, name)));
     checkpoint_ = checkpoint;
     copy_ = PathOf(location.checkpoint->name);
     console_.BeginStep("Copying the checkpoint");

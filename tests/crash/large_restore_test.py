@@ -118,6 +118,22 @@ def case_selection_skips_other_values(binary, folder):
                 expect_share(f"{pattern} to {place}", disk, size, 0.25)
 
 
+def case_more_tables_than_open_files(binary, folder):
+    most_files = 64
+    with ServerProcess(binary, QUIET) as server, \
+            tempfile.TemporaryDirectory(dir="/dev/shm") as other_file_system:
+        for batch in range(most_files + 10):
+            send(server, *strings(f"key:{batch}:", 8, 40_000), ("SAVE",))
+        kill_and_trim(server)
+        expect("the store has many tables", len(tables_in(server.folder)) > most_files)
+        for place in (folder, other_file_system):
+            output = Path(place, "keys.resp")
+            subprocess.run(["prlimit", f"--nofile={most_files}", aof_check(), "--match", "key:7:1",
+                            "--export", output, server.folder], check=True,
+                           stdout=subprocess.DEVNULL, timeout=10 * PATIENCE_S)
+            expect("the value is exported", value_of("key:7:1", 40_000) in output.read_bytes())
+
+
 def case_rows_are_read_once_or_looked_up(binary, folder):
     disk = SlowDisk(folder)
     with ServerProcess(binary, QUIET) as server:

@@ -140,6 +140,18 @@ def script(trial):
     expect_few_reads(trial, besides=Counts(0, 0, page_waits))
 
 
+def scripts_of_many_clients(trial):
+    """Only one script runs at a time, so their keys have to be read before they begin."""
+    start_and_slow_down(trial)
+    clients, replies = [trial.connect() for _ in range(KEYS_PER_CALL)], []
+    for group in groups_of(trial):
+        for client, number in zip(clients, group):
+            client.send(encode("EVAL", "return redis.call('GET', KEYS[1])", 1, key(number)))
+        replies += [parse(client.read_reply()) for client in clients[:len(group)]]
+    expect_values(trial, replies, trial.data.value)
+    expect_few_reads(trial, per_key=trial.data.most_per_key._replace(waits=0.5))
+
+
 def function(trial):
     start_and_slow_down(trial)
     trial.client.must("FUNCTION", "LOAD", LIBRARY % RUN_COMMANDS)
@@ -313,6 +325,7 @@ DATA_OF_JOBS = {
     mget: (STRINGS,),
     transaction: (STRINGS, PAGED),
     script: (STRINGS, SEPARATE, PAGED),
+    scripts_of_many_clients: (STRINGS,),
     function: (STRINGS,),
     save_of_overwrites: (STRINGS, SEPARATE, HASHES),
     info_after_overwrites: (STRINGS,),

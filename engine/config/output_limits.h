@@ -4,14 +4,16 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "engine/config/config.h"
 
 namespace holdfast::config {
 
-// `words` are a valid value of `client-output-buffer-limit`. The scalar of that parameter's Value
-// is 1 once any such words have named the class.
-bool NamesReplicaClass(std::span<const std::string> words);
+// `words` have changed `client-output-buffer-limit` from `old_text` to `new_text`. The scalar of
+// that parameter's Value is 1 once this has returned true.
+bool SetsReplicaLimit(std::span<const std::string> words, std::string_view old_text,
+                      std::string_view new_text);
 bool IsReplicaOutputLimitSet(const Config& config);
 
 }  // namespace holdfast::config

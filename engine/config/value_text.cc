@@ -262,7 +262,7 @@ Parsed ParseValue(const ConfigRow& row, std::span<const std::string> words, cons
       auto text = ParseList(row, words, old.text, append);
       if (!text) return Refuse(std::move(text).error());
       const bool limits_replicas = row.rule == ConfigRule::kOutputBufferLimits &&
-                                   (old.scalar != 0 || NamesReplicaClass(words));
+                                   (old.scalar != 0 || SetsReplicaLimit(words, old.text, *text));
       return Value{limits_replicas ? 1 : 0, *std::move(text)};
     }
     default:

@@ -38,9 +38,10 @@ OURS_ALONE = {
     "durability": "what a crash leaves: the log by its policy, a snapshot, nothing",
     "history_earliest_time": "how far back aof-check can restore",
     "history_bytes": "the disk space that this takes",
+    "repl_spool_bytes": "Redis keeps the stream for a new replica in memory",
     **{"backup_" + name: "Redis has no BACKUP TO" for name in (
-        "in_progress", "current_perc", "current_duration_sec", "last_status", "last_time",
-        "last_duration_sec", "successes", "failures")},
+        "in_progress", "current_perc", "current_duration_sec", "eta_seconds", "last_status",
+        "last_time", "last_duration_sec", "successes", "failures")},
 }
 
 # Sections that redis-server 7.0 does not have.

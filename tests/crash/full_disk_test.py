@@ -319,13 +319,19 @@ def failed_snapshot(case, _):
     """One that finds no room stops what adds data until there is room, not until the next one is
     due."""
     client = case.client()
-    for number in range(8000):
-        client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(1000))
-    case.neighbour.fill()
-    client.ask("BGSAVE")
-    deadline = case.clock.now() + LIMIT_S
-    while client.ask("SET", "more", "") == "OK" and case.clock.now() < deadline:
-        case.neighbour.fill()  # It also takes what the reserve and the snapshot release.
+    for _ in range(4):
+        for number in range(8000):
+            client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(1000))
+        case.neighbour.fill()
+        client.ask("BGSAVE")
+        deadline = case.clock.now() + LIMIT_S
+        while (reply := client.ask("SET", "more", "")) == "OK" and case.clock.now() < deadline:
+            case.neighbour.fill()  # It also takes what the reserve and the snapshot release.
+        if reply != "OK" or b"rdb_last_bgsave_status:err" in client.ask("INFO", "persistence"):
+            break
+        # The snapshot has succeeded, because it got the reserve before the neighbour did.
+        case.neighbour.make_room()
+        client.until("OK", "SAVE")
     client.until(REFUSED, "SET", "more", "")
     client.expect(1, "DEL", "key:0")
     case.neighbour.make_room()

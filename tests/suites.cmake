@@ -80,8 +80,8 @@ add_suite("compat/differential tiered long" compat/differential_test.py --spill-
 add_suite(libraries libraries/run --quick --strict)
 
 mark_long("compat/differential tiered long" compat/events compat/harnesses crash/endurance
-          crash/large_collections crash/operator_swarm crash/operator_swarm_checks crash/swarm_checks
-          libraries)
+          crash/large_collections crash/large_restore crash/operator_swarm
+          crash/operator_swarm_checks crash/swarm_checks libraries)
 
 # In a fresh clone ctest knows no durations, and a long suite that starts last would run alone.
 set_cost(100 compat/harnesses crash/full_disk crash/swarm libraries "compat/differential tiered long")

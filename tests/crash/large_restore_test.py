@@ -242,8 +242,10 @@ def case_repeated_backup(binary, folder):
     with tempfile.TemporaryDirectory(dir="/dev/shm") as target, \
             ServerProcess(binary, QUIET, wrapper=disk.wrapper) as server:
         send(server, *strings("row:", 6000, 1000), *strings("key:", 700, 8192),
-             *strings("long:", 5, 1200000), *lists("list:", 2, 3500), *lists("small:", 800, 8),
-             ("BACKUP", "TO", target), ("SET", "row:1", "new"), ("LSET", "list:0", 1000, "new"))
+             *strings("long:", 5, 1200000), *lists("list:", 2, 3500), *lists("small:", 800, 8))
+        # A compaction between the backups would add its own reads, and make its tables new.
+        send(server, ("SAVE",), ("COMPACT",))
+        send(server, ("BACKUP", "TO", target), ("SET", "row:1", "new"), ("LSET", "list:0", 1000, "new"))
         disk.reset()
         send(server, ("BACKUP", "TO", target))
         expect_share("a repeated backup", disk, stored_bytes(target), 1.15)

@@ -245,7 +245,8 @@ def case_repeated_backup(binary, folder):
              *strings("long:", 5, 1200000), *lists("list:", 2, 3500), *lists("small:", 800, 8))
         # A compaction between the backups would add its own reads, and make its tables new.
         send(server, ("SAVE",), ("COMPACT",))
-        send(server, ("BACKUP", "TO", target), ("SET", "row:1", "new"), ("LSET", "list:0", 1000, "new"))
+        send(server, ("BACKUP", "TO", target), ("SET", "row:1", "new"),
+             ("LSET", "list:0", 1000, "new"))
         disk.reset()
         send(server, ("BACKUP", "TO", target))
         expect_share("a repeated backup", disk, stored_bytes(target), 1.15)

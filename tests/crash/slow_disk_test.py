@@ -10,6 +10,7 @@ A case's name is that of its job and its data set, so `--only replay` and `--onl
 The case `model` checks the slow disk itself.
 """
 
+import random
 import select
 import sys
 import tempfile
@@ -189,7 +190,7 @@ def info_after_overwrites(trial):
     expect_few_reads(trial)
 
 
-def expiry(trial):
+def expire_chosen(trial):
     trial.start()
     trial.client.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     send_all(trial.client, [("PEXPIRE", key(number), 1 + number % 50) for number in trial.chosen])
@@ -200,9 +201,26 @@ def expiry(trial):
     left = trial.data.keys - len(trial.chosen)
     eventually("the keys expire", lambda: trial.client.must("DBSIZE") == left, PATIENCE_S,
                longest_pause_s=0.05)
-    expect_reads_of_rows(trial)
+
+
+def expect_expired(trial):
     trial.disk.reset(NO_DELAY)
     expect("the right keys are gone", trial.client.must("EXISTS", *map(key, trial.chosen)) == 0)
+
+
+def expiry(trial):
+    expire_chosen(trial)
+    expect_reads_of_rows(trial)
+    expect_expired(trial)
+
+
+def dense_expiry(trial):
+    """Keys cost a read each until the server knows that its disk is slow, and then it scans."""
+    trial.chosen = [number for number in range(trial.data.keys) if number % 4]
+    random.Random(3).shuffle(trial.chosen)
+    expire_chosen(trial)
+    expect_few_reads(trial, per_key=Counts(requests=1 / 3, bytes=8 << 10, waits=0.1))
+    expect_expired(trial)
 
 
 def expect_changed(trial):
@@ -330,6 +348,7 @@ DATA_OF_JOBS = {
     save_of_overwrites: (STRINGS, SEPARATE, HASHES),
     info_after_overwrites: (STRINGS,),
     expiry: (STRINGS, SEPARATE),
+    dense_expiry: (STRINGS,),
     replay: ALL,
     warm_up: (STRINGS, SEPARATE, PAGED),
     replica: (STRINGS, PAGED),

@@ -8,6 +8,7 @@
 #include <span>
 #include <vector>
 
+#include "engine/execution/memory/expiry_scan.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/load.h"
 
@@ -18,13 +19,17 @@ class Core;
 
 class ColdExpiry {
  public:
-  explicit ColdExpiry(Core& core) : core_(core) {}
+  explicit ColdExpiry(Core& core);
 
   // Goes on until nothing is due, for about `budget_ns`; returns how many keys were deleted. What
   // cannot be read, or deleted for now, is found again by the next call.
   size_t Round(BackgroundWriter& writer, int64_t budget_ns);
 
  private:
+  // These two return false if the round should end.
+  bool FollowIndex(BackgroundWriter& writer, int& fruitless_looks);
+  bool FollowScan(BackgroundWriter& writer);
+  bool ReadAndDelete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints);
   void WantHeaders(std::span<const keyspace::ColdHint> hints, keyspace::LoadSet& headers);
   // False: the log takes no more for now.
   bool Delete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints);
@@ -32,6 +37,8 @@ class ColdExpiry {
   Core& core_;
   std::vector<keyspace::ColdHint> dealt_with_;
   size_t deleted_ = 0;
+  keyspace::ColdAddress last_deleted_;  // It has no name.
+  ExpiryScan scan_;
 };
 
 }  // namespace holdfast

@@ -30,7 +30,9 @@ using memtable::KeyOrder;
 
 namespace {
 
-constexpr int64_t kReadThreads = 4;
+// With fewer threads, clients that do not pipeline leave much of a cloud disk's queue unused. More
+// threads gain little, and their smaller batches cost more CPU time.
+constexpr int64_t kReadThreads = 8;
 constexpr size_t kKeysPerRead = 32;
 constexpr size_t kValuesPerSweep = 64;
 constexpr uint64_t kMostWorkingBytes = uint64_t{16} << 20;

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Replicas join a primary whose clients go on writing, while the stream waits on its disk.
 
-A proxy stalls each synchronization, as a large data set would. The case with a full volume needs
-root, and is skipped otherwise.
+A proxy stalls each synchronization, as a large data set would. The cases with a full volume need
+root, and are skipped otherwise.
 """
 
 import contextlib
@@ -16,11 +16,11 @@ from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.faulty_disk import faulty_disk_wrapper
 from harness.links import in_background
-from harness.replication import catch_up, expect_equal, follow, info, peer, run, syncs
+from harness.replication import attempt, catch_up, expect_equal, follow, info, peer, run, syncs
 from harness.resp import encode
 from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess, is_sanitized, logged, memory_only
-from harness.small_volume import MEGABYTE, Skipped, Volume, enter_mount_namespace
+from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume, enter_mount_namespace
 
 NOISE = os.urandom(MEGABYTE // 4)
 NO_LOG = ["--save", "", "--appendonly", "no"]
@@ -182,7 +182,8 @@ def slow_rdb_file(binary, folder, flags):
         os.symlink("replica-rdb", fault)
         try:
             run(replica, "REPLICAOF", "127.0.0.1", primary.port)
-            eventually("the stream begins", lambda: info(primary)["repl_backlog_active"] == "1")
+            eventually("the file is being written", lambda: os.path.exists(fault + ".reached"),
+                       PATIENCE_S)
             yield primary
             expect("the file is not ready", "wait_bgsave" in info(primary)["slave0"])
         finally:
@@ -301,11 +302,17 @@ def case_either_side_is_killed_halfway(binary, _folder):
         expect_no_temporary_file(replica)
 
 
-def case_full_volume_drops_the_replica_first(binary, _folder):
+def small_volume(megabytes):
     try:
-        volume = Volume("tmpfs", 96)
+        return Volume("tmpfs", megabytes)
     except Skipped as reason:
         skips.skip("tmpfs", str(reason))
+        return None
+
+
+def case_full_volume_drops_the_replica_first(binary, _folder):
+    volume = small_volume(96)
+    if not volume:
         return
     with contextlib.closing(volume):
         for policy, persistence in (("refuse", logged("no")), ("drop-coldest", NO_LOG)):
@@ -323,7 +330,34 @@ def case_full_volume_drops_the_replica_first(binary, _folder):
                 write(primary, 4)
                 expect("no key was evicted", run(primary, "DBSIZE") == 130)
                 run(primary, "FLUSHALL")
-                run(primary, "SAVE")
+                eventually("a snapshot succeeds", lambda: attempt(primary, "SAVE") == "OK")
+
+
+def case_small_stream_outlasts_a_full_volume(binary, _folder):
+    """The RDB file has taken the space, so another attempt would end in the same way."""
+    volume = small_volume(400)
+    if not volume:
+        return
+
+    def lacks_space():
+        fields = info(primary, "everything")
+        return int(fields["disk_bytes"]) > int(fields["disk_limit_bytes"]) * 3 / 4
+
+    flags = NO_LOG + ["--maxmemory", "8mb", "--max-disk-policy", "drop-coldest"]
+    with contextlib.closing(volume), \
+            ServerProcess(binary, flags, volume.path, tls=False) as primary, \
+            ServerProcess(binary, NO_LOG, tls=False) as replica:
+        fill(primary, 64)
+        with StallingProxy(replica, primary) as proxy:
+            write(primary, 6)
+            await_spooled(primary, 1)
+            Neighbour(volume).fill(left=40 * MEGABYTE)
+            eventually("the store lacks space", lacks_space)
+            let_run(primary, 0.3)
+            Neighbour(volume).make_room()
+            proxy.release()
+            catch_up(primary, replica)
+            expect("one synchronization was enough", syncs(primary) == (1, 0))
 
 
 if __name__ == "__main__":

@@ -9,14 +9,18 @@
 // "one-compaction", the first of them fails and removes the link. With "obsolete-tables", all
 // writes of that thread fail, and no table can be removed from the live tier.
 //
-// With "replica-rdb", the writes of the thread hf-replica-rdb wait until the link is gone.
+// With "replica-rdb", the writes of the thread hf-replica-rdb wait until the link is gone. The
+// first of them creates a directory that has the link's name with ".reached" appended.
 #define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -104,8 +108,16 @@ ssize_t write(int fd, const void* buffer, size_t bytes) {
   return syscall(SYS_write, fd, buffer, bytes);
 }
 
+static void ReportAndWaitWhile(const char* name) {
+  char marker[PATH_MAX];
+  if (!HasFault(name)) return;
+  if (snprintf(marker, sizeof marker, "%s.reached", getenv("HOLDFAST_DISK_FAULT")) > 0)
+    mkdir(marker, 0700);
+  WaitWhile(name);
+}
+
 ssize_t pwritev(int fd, const struct iovec* vectors, int count, off_t offset) {
-  if (IsThread("hf-replica-rdb")) WaitWhile("replica-rdb");
+  if (IsThread("hf-replica-rdb")) ReportAndWaitWhile("replica-rdb");
   if (strcmp(CurrentFault().name, "full") == 0) {
     errno = ENOSPC;
     return -1;

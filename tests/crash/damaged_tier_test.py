@@ -364,6 +364,19 @@ def case_replay_derives_nothing(binary, folder):
         store.expect_whole()
 
 
+def case_replay_reads_ahead_into_damage(binary, folder):
+    """The replay reads the keys of later commands early. A failed read must not outlast a repair."""
+    with Store(binary, folder) as store:
+        store.set_strings(range(KEYS))
+        save_cold(store)
+        store.run([["APPEND", key, "+"] for key in store.reads])
+        store.reads = {key: (command, value + b"+") for key, (command, value) in store.reads.items()}
+        largest = max(checkpoint_tables(store), key=os.path.getsize)
+        store.restart(lambda: flip(largest))
+        damaged = store.damaged_keys()
+        expect("a few keys are damaged, not %d" % len(damaged), 0 < len(damaged) < KEYS // 10)
+
+
 def case_without_a_log(binary, folder):
     """The checkpoint may have older values, so it is kept for the operator and is not served."""
     with Store(binary, folder, "--appendonly", "no") as store:

@@ -82,6 +82,12 @@ add_suite(libraries libraries/run --quick --strict)
 mark_long("compat/differential tiered long" compat/events compat/harnesses crash/endurance
           crash/large_collections crash/large_restore crash/operator_swarm
           crash/operator_swarm_checks crash/swarm_checks libraries)
+# Each of these covers one feature, and tools/dev/check runs it when that feature's code changes.
+mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob compat/loading
+          compat/log_loads_in_redis compat/migration_guide compat/newer_commands compat/newer_streams
+          compat/paging compat/procedures compat/rdb_export compat/rdb_import compat/replica_of
+          compat/script_libraries compat/streams compat/stress_tool compat/suite_rules
+          compat/user_files crash/scripts)
 
 # In a fresh clone ctest knows no durations, and a long suite that starts last would run alone.
 set_cost(100 compat/harnesses crash/full_disk crash/swarm libraries "compat/differential tiered long")

@@ -365,12 +365,12 @@ def case_replay_derives_nothing(binary, folder):
 
 
 def case_replay_reads_ahead_into_damage(binary, folder):
-    """The replay reads the keys of later commands early. A failed read must not outlast a repair."""
+    """The replay reads keys early, and such a failed read must not outlast the table's repair."""
     with Store(binary, folder) as store:
         store.set_strings(range(KEYS))
         save_cold(store)
         store.run([["APPEND", key, "+"] for key in store.reads])
-        store.reads = {key: (command, value + b"+") for key, (command, value) in store.reads.items()}
+        store.reads = {key: (read, value + b"+") for key, (read, value) in store.reads.items()}
         largest = max(checkpoint_tables(store), key=os.path.getsize)
         store.restart(lambda: flip(largest))
         damaged = store.damaged_keys()

@@ -33,7 +33,7 @@ from compare import machine, table
 from harness.checks import eventually, expect
 from harness.nodes import STEADY, Cluster, Node
 from harness.replication import info, run, syncs
-from harness.resp import ConnectionLost
+from harness.resp import Client, ConnectionLost
 from harness.server_process import ServerProcess, add_server_argument, built, server_under_test
 from harness.small_volume import Neighbour, Volume, enter_mount_namespace
 
@@ -73,16 +73,22 @@ class Writer:
 
     def _write(self, ended: threading.Event, bytes_per_second: int) -> None:
         began = time.monotonic()
-        with contextlib.suppress(OSError, ConnectionLost), \
-                self.server.connect(timeout_s=LONGEST_SECONDS) as client:
-            while not self.problem and not ended.wait(
-                    began + len(self.written) * VALUE_BYTES / bytes_per_second - time.monotonic()):
-                numbers = random.sample(range(self.keys), WRITES_PER_BATCH)
-                replies = client.pipeline([("SET", f"page:{number}", os.urandom(VALUE_BYTES))
-                                           for number in numbers])
-                self.problem = "".join({reply.decode() for reply in replies} - {"+OK\r\n"})
-                self.written += numbers
+        try:
+            with self.server.connect(timeout_s=LONGEST_SECONDS) as client:
+                while not self.problem and not ended.wait(
+                        began + len(self.written) * VALUE_BYTES / bytes_per_second
+                        - time.monotonic()):
+                    self._write_batch(client)
+        except (OSError, ConnectionLost) as error:
+            self.problem = f"the connection was lost: {error}"
         self.seconds = time.monotonic() - began
+
+    def _write_batch(self, client: Client) -> None:
+        numbers = random.sample(range(self.keys), WRITES_PER_BATCH)
+        replies = client.pipeline([("SET", f"page:{number}", os.urandom(VALUE_BYTES))
+                                   for number in numbers])
+        self.problem = "".join({reply.decode() for reply in replies} - {"+OK\r\n"})
+        self.written += numbers
 
 
 def report(title: str, writer: Writer, target: ServerProcess, seconds: float, memory: int) -> Row:
@@ -150,7 +156,7 @@ def join_replica(writer: Writer, replica: ServerProcess, memory: int) -> Row:
     with writer.running():
         run(replica, "REPLICAOF", "127.0.0.1", primary.port)
         catch_up(primary, replica)
-        catch_up(primary, replica)
+        catch_up(primary, replica)  # This covers what was written during the first wait.
     seconds = time.monotonic() - began
     catch_up(primary, replica)
     expect("one synchronization was enough", syncs(primary) == (1, 0))

@@ -7,6 +7,7 @@ import time
 
 from harness.checks import expect
 from harness.nodes import STEADY, wait_for
+from harness.server_process import ServerProcess
 from harness.workload import MEGABYTE, fill
 
 # A small `max-disk` makes small tables.
@@ -25,6 +26,14 @@ def open_checkpoint_files(node):
     return [path for path in paths if ".checkpoint/" in path or "/outgoing-" in path]
 
 
+def join_until_stalled(cluster):
+    node = cluster.new_node()
+    cluster.links.limit_downloads(node, 2 * MEGABYTE)
+    cluster.join(node, wait=False)
+    wait_for("the transfer stalls", lambda: cluster.links.download_is_stalled(node))
+    return node
+
+
 def begin_stalled_join(stage):
     cluster = stage.own_cluster(size=1, cuttable=True, flags=FLAGS)
     leader = cluster.leader()
@@ -32,10 +41,7 @@ def begin_stalled_join(stage):
     leader.save()
     leader.retry("COMPACT")
     leader.save()
-    node = cluster.new_node()
-    cluster.links.limit_downloads(node, 2 * MEGABYTE)
-    cluster.join(node, wait=False)
-    wait_for("the transfer stalls", lambda: cluster.links.download_is_stalled(node))
+    node = join_until_stalled(cluster)
     expect("the checkpoint has many files", len(pinned_files(leader)) > 30)
     return cluster, leader, node
 
@@ -46,7 +52,26 @@ def case_one_transfer_outlasts_newer_snapshots(stage):
     leader.retry("COMPACT")
     fill(leader, 36, distinct=8)  # The log is deleted in segments of 16 MB.
     leader.save()
+    expect_one_transfer(stage, cluster, leader, node)
 
+
+def case_the_log_continues_the_snapshot_that_a_cluster_was_founded_with(stage):
+    """The leader's log begins right after that snapshot."""
+    cluster = stage.own_cluster(size=0, cuttable=True, flags=STEADY)
+    leader = cluster.new_node()
+    with ServerProcess(stage.binary, [], leader.folder, tls=False) as server:
+        with server.connect() as client:
+            client.pipeline([("SET", number, os.urandom(2 << 10)) for number in range(4000)])
+            client.must("SAVE")
+        server.kill()
+    cluster.init(leader)
+    node = join_until_stalled(cluster)
+    fill(leader, 1)
+    leader.save()
+    expect_one_transfer(stage, cluster, leader, node)
+
+
+def expect_one_transfer(stage, cluster, leader, node):
     def has_snapshot():
         cluster.links.limit_downloads(node, MEGABYTE)
         return node.info().get("raft_snapshots_installed")

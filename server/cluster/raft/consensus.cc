@@ -288,7 +288,7 @@ void Consensus::OfferSnapshot(NodeId to) {
   HF_CHECK(log_.base_index() <= snapshot_index_);
   const LogPoint snapshot{snapshot_index_, log_.TermOf(snapshot_index_),
                           log_.MembersAt(snapshot_index_).members};
-  options_.network->Send(to, SnapshotOffer{term(), log_.base_index(), snapshot});
+  options_.network->Send(to, SnapshotOffer{term(), LastIndexWithoutTerm(log_), snapshot});
 }
 
 Status Consensus::Commit(uint64_t index) {

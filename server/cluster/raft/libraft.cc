@@ -286,8 +286,8 @@ class LibraftCore final : public RaftCore {
 
   Result<CoreUpdate> Start(const Vote& vote, const RaftLog& log, uint64_t snapshot_index,
                            bool may_lead) override {
-    const uint64_t base = log.base_index();
-    HF_CHECK(base <= snapshot_index && snapshot_index <= log.last_index());
+    const uint64_t base = LastIndexWithoutTerm(log);
+    HF_CHECK(log.base_index() <= snapshot_index && snapshot_index <= log.last_index());
     std::vector<raft_entry> entries(log.last_index() - base);
     for (size_t i = 0; i < entries.size(); ++i)
       entries[i] = {log.TermOf(base + 1 + i), RAFT_COMMAND, {}, nullptr};
@@ -375,7 +375,8 @@ class LibraftCore final : public RaftCore {
       --raft_.trail.snapshot.index;
     }
     raft_event event = NewEvent(RAFT_SNAPSHOT);
-    event.snapshot = {MetadataAt(index, log), static_cast<unsigned>(index - log.base_index())};
+    event.snapshot = {MetadataAt(index, log),
+                      static_cast<unsigned>(index - LastIndexWithoutTerm(log))};
     return Step(event);
   }
 

@@ -90,4 +90,12 @@ class RaftCore {
   virtual bool transferring() const = 0;
 };
 
+// The library can send an entry only if it knows the term of the previous one. So it is also told
+// of the entry at the log's base, from which a follower may have to continue after it has installed
+// a snapshot. The exception is entry 1, which the library would try to send.
+inline uint64_t LastIndexWithoutTerm(const RaftLog& log) {
+  const uint64_t base = log.base_index();
+  return base > 1 ? base - 1 : base;
+}
+
 }  // namespace holdfast::cluster

@@ -170,7 +170,7 @@ class Day(Server):
             remarks.append(f"{result.rate:,.0f} requests a second, longest wait "
                            f"{result.longest_seconds:.2f} s, {result.refused:,} refused, peak RSS "
                            f"{self.process.peak_rss_bytes() / MB:,.0f} MB, peak disk "
-                           f"{(self.peak_disk.tier + self.peak_disk.log) / MB:,.0f} MB")
+                           f"{self.peak_disk.total / MB:,.0f} MB")
 
     def run_aof_check(self, title: str, grows: bool, *options: object) -> None:
         self.empty_page_cache()

@@ -12,6 +12,7 @@ class DiskUse(NamedTuple):
     tier: int = 0  # This counts all but the log: tables, scratch files and checkpoints.
     live: int = 0  # This is the part of `tier` that is not kept only by a checkpoint.
     log: int = 0
+    total: int = 0  # The tier and the log may have their peaks at different times.
 
     def highest(self, other: "DiskUse") -> "DiskUse":
         return DiskUse._make(max(pair) for pair in zip(self, other))
@@ -50,4 +51,5 @@ def disk_use(folder: str, pid: int) -> DiskUse:
         tier[status.st_ino] = size
         if ".checkpoint" not in name.removeprefix(folder):
             live[status.st_ino] = size
-    return DiskUse(sum(tier.values()), sum(live.values()), sum(log.values()))
+    tier_bytes, log_bytes = sum(tier.values()), sum(log.values())
+    return DiskUse(tier_bytes, sum(live.values()), log_bytes, tier_bytes + log_bytes)

@@ -1,7 +1,6 @@
 #include "snapshot/compaction/full_compaction.h"
 
 #include <algorithm>
-#include <chrono>
 #include <numeric>
 #include <utility>
 
@@ -16,7 +15,8 @@ FullCompaction::FullCompaction(rocksdb::DB& database,
                                std::span<rocksdb::ColumnFamilyHandle* const> families)
     : database_(database),
       families_(families.begin(), families.end()),
-      dead_bytes_(families.size()) {}
+      dead_bytes_(families.size()),
+      deferred_(families.size()) {}
 
 FullCompaction::~FullCompaction() {
   Cancel();
@@ -49,6 +49,9 @@ Status FullCompaction::Start(std::function<Status()> job) {
 }
 
 void FullCompaction::Begin(std::vector<size_t> families) {
+  const bool defers = defers_.load();
+  for (const size_t family : families) deferred_[family].store(defers);
+  if (defers) return;
   const std::lock_guard lock(mutex_);
   if (running_ || cancelled_.load()) return;
   // Without a thread the next one finds it due.
@@ -61,18 +64,12 @@ Status FullCompaction::Run() {
   return Run([this, all] { return Compact(all); });
 }
 
-Status FullCompaction::Run(std::function<Status()> job, const std::function<void()>& meanwhile) {
-  constexpr auto kMeanwhilePause = std::chrono::milliseconds(20);
+Status FullCompaction::Run(std::function<Status()> job) {
   std::unique_lock lock(mutex_);
   const auto over = [this] { return !running_ || cancelled_.load(); };
   changed_.wait(lock, over);
   if (!cancelled_.load()) {
     HF_TRY_STATUS(Start(std::move(job)));
-    while (meanwhile && !changed_.wait_for(lock, kMeanwhilePause, over)) {
-      lock.unlock();
-      meanwhile();
-      lock.lock();
-    }
     changed_.wait(lock, over);
   }
   if (cancelled_.load()) return MakeError(ErrorCode::kUnavailable, "the cold tier is closing");

@@ -32,13 +32,18 @@ class FullCompaction {
 
   // Of all families. One after the other. kUnavailable once it is cancelled, which is for good.
   Status Run();
-  // Runs another compaction in the same way, and calls `meanwhile` every few milliseconds until it
-  // ends. After Cancel the job outlives the call, so it must own what it uses.
-  Status Run(std::function<Status()> job, const std::function<void()>& meanwhile = nullptr);
+  // Runs another compaction in the same way. After Cancel the job outlives the call, so it must own
+  // what it uses.
+  Status Run(std::function<Status()> job);
   // Of these, by their numbers, and nobody waits for it; unless one is under way, or it is
   // cancelled.
   void Begin(std::vector<size_t> families);
   void Cancel();
+
+  // While this is set, Begin only records its families, and the RangeCleaner compacts them.
+  void SetDeferring(bool defers) { defers_.store(defers); }
+  bool IsDeferred(size_t family) const { return deferred_[family].load(); }
+  void ForgetDeferred(size_t family) { deferred_[family].store(false); }
 
   // About as much of a family was erased by ranges since it was merged last. RocksDB's own
   // compactions weigh files, and take no account of what ranges have erased in them.
@@ -54,8 +59,10 @@ class FullCompaction {
   rocksdb::DB& database_;
   const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   std::vector<std::atomic<uint64_t>> dead_bytes_;  // of each
-  std::atomic<bool> cancelled_{false};             // set under mutex_
-  std::mutex mutex_;                               // guards what follows
+  std::vector<std::atomic<bool>> deferred_;
+  std::atomic<bool> defers_{false};
+  std::atomic<bool> cancelled_{false};  // set under mutex_
+  std::mutex mutex_;                    // guards what follows
   std::condition_variable changed_;
   bool running_ = false;
   Status ended_;  // of the last one

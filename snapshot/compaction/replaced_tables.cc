@@ -26,14 +26,23 @@ bool ReplacedTables::Look(std::optional<Tables> live, bool busy) {
   return quiet_looks_ == kQuietLooks - 1;
 }
 
-void ReplacedTables::Compare() {
-  HF_DCHECK(std::ranges::is_sorted(live_));
-  uint64_t live_bytes = 0;
-  uint64_t replaced_bytes = 0;
-  for (const auto& [number, bytes] : live_) live_bytes += bytes;
+uint64_t ReplacedTables::BytesMissingFrom(const Tables& live) {
+  const MutexLock lock(mutex_);
+  return BytesMissingLocked(live);
+}
+
+uint64_t ReplacedTables::BytesMissingLocked(const Tables& live) const {
+  HF_DCHECK(std::ranges::is_sorted(live));
+  uint64_t bytes = 0;
   for (const auto& table : linked_)
-    replaced_bytes += std::ranges::binary_search(live_, table) ? 0 : table.second;
-  has_replaced_much_ = replaced_bytes >= std::max(kLeastBytes, live_bytes / 4);
+    bytes += std::ranges::binary_search(live, table) ? 0 : table.second;
+  return bytes;
+}
+
+void ReplacedTables::Compare() {
+  uint64_t live_bytes = 0;
+  for (const auto& [number, bytes] : live_) live_bytes += bytes;
+  has_replaced_much_ = BytesMissingLocked(live_) >= std::max(kLeastBytes, live_bytes / 4);
 }
 
 }  // namespace holdfast::snapshot

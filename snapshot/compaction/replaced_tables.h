@@ -28,10 +28,13 @@ class ReplacedTables {
   // Returns true once in each quiet period, one look before the checkpoint can count as stale.
   // `live` may be nullopt if the tables are those of the last look.
   bool Look(std::optional<Tables> live, bool busy);
+  // Returns the size of the tables that the last checkpoint links, and that are not among `live`.
+  uint64_t BytesMissingFrom(const Tables& live);
   // It does not block.
   bool CheckpointIsStale() const { return stale_.load(); }
 
  private:
+  uint64_t BytesMissingLocked(const Tables& live) const HF_REQUIRES(mutex_);
   void Compare() HF_REQUIRES(mutex_);
 
   Mutex mutex_;

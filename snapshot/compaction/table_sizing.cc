@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "snapshot/compaction/table_cuts.h"
+#include "snapshot/compaction/table_splitter.h"
 #include "snapshot/env/rocks_handles.h"
 #include "snapshot/env/table_catalog.h"
 #include "snapshot/pieces/piece_cleaner.h"
@@ -57,7 +57,7 @@ void TableSizing::Update() {
 
 void TableSizing::Apply() {
   HF_CHECK(grown_bytes_ == 0 || grown_bytes_ > usual_bytes_);
-  tier_.cuts.SetTableBytes(limited_bytes_ == 0 ? 0 : std::max(limited_bytes_, grown_bytes_));
+  tier_.splitter.SetTableBytes(limited_bytes_ == 0 ? 0 : std::max(limited_bytes_, grown_bytes_));
   tier_.piece_cleaner.SetTableBytes(limited_bytes_);
   tier_.piece_cleaner.SetGrownTableBytes(grown_bytes_);
   tier_.spill_sizes.SetTableBytes(limited_bytes_);

@@ -14,7 +14,7 @@ namespace holdfast::snapshot {
 
 class PieceCleaner;
 class SpillSizes;
-class TableCuts;
+class TableSplitter;
 struct RocksHandles;
 
 // Returns 0 while tables of the usual size suffice. A compaction holds about a tenth of a table's
@@ -25,7 +25,7 @@ class TableSizing {
  public:
   struct Tier {
     const RocksHandles& rocks;
-    TableCuts& cuts;
+    TableSplitter& splitter;
     PieceCleaner& piece_cleaner;
     SpillSizes& spill_sizes;
   };

@@ -26,13 +26,16 @@ size_t IndexOfFamily(const std::string& name) {
 
 // Tables of expiry hints may have filters, but those are not loaded.
 TableContents ContentsOfTable(size_t family, const rocksdb::TableProperties& properties) {
+  constexpr uint64_t kSequenceBytes = 8;  // RocksDB counts these with each key.
   if (family == TableCatalog::kPieces) return {};
+  const uint64_t raw_bytes = properties.raw_key_size + properties.raw_value_size;
   const bool paged = properties.index_partitions != 0;
   const bool has_filters = HasFilters(static_cast<Family>(family));
   const uint64_t filter_bytes = has_filters ? properties.filter_size : 0;
   const bool shrinks = has_filters ? filter_bytes != 0 : !paged && properties.num_data_blocks > 1;
   return {.entries = properties.num_entries,
           .filterable_entries = has_filters ? properties.num_entries : 0,
+          .raw_bytes = raw_bytes - std::min(raw_bytes, kSequenceBytes * properties.num_entries),
           .index_bytes = properties.index_size,
           .resident_bytes =
               filter_bytes + (paged ? properties.top_level_index_size : properties.index_size),
@@ -51,6 +54,7 @@ void AddToSum(TableCatalog::Sum& sum, const TableCatalog::Table& table) {
 void TableContents::Add(const TableContents& other) {
   entries += other.entries;
   filterable_entries += other.filterable_entries;
+  raw_bytes += other.raw_bytes;
   index_bytes += other.index_bytes;
   resident_bytes += other.resident_bytes;
   paged_tables += other.paged_tables;
@@ -62,6 +66,7 @@ void TableContents::Subtract(const TableContents& other) {
   HF_CHECK(other.index_bytes <= index_bytes && other.paged_tables <= paged_tables);
   entries -= other.entries;
   filterable_entries -= other.filterable_entries;
+  raw_bytes -= other.raw_bytes;
   index_bytes -= other.index_bytes;
   resident_bytes -= other.resident_bytes;
   paged_tables -= other.paged_tables;

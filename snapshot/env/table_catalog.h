@@ -35,6 +35,7 @@ namespace holdfast::snapshot {
 struct TableContents {
   uint64_t entries = 0;
   uint64_t filterable_entries = 0;  // Their column family has filters.
+  uint64_t raw_bytes = 0;           // The keys and values have this size outside of a table.
   uint64_t index_bytes = 0;
   uint64_t resident_bytes = 0;  // The indexes and filters take this much memory while open.
   uint64_t paged_tables = 0;

@@ -46,6 +46,8 @@ struct LiveTierOptions {
   bool zstd = true;  // The last level is compressed with zstd. All others use LZ4.
   std::shared_ptr<rocksdb::FileSystem> disk = nullptr;  // Null means the machine's disk.
   uint64_t memory_limit = 0;  // The store's limit in bytes at the start, or 0 if it has none.
+  // A large tier starts as if LiveTier::SetRangeBytes had been called with it.
+  uint64_t range_bytes = 0;
   // The spill log is flushed after this time without a landing.
   std::chrono::milliseconds spill_idle_time{1000};
   // It is called by Land, by AnswerProbes and by a thread of the tier. It may take shard locks.
@@ -131,6 +133,18 @@ struct LiveTierLayout {
   uint64_t unmerged_piece_bytes = 0;
   // This part of the rest is dead pieces, which the last cleaning has left.
   uint64_t tolerated_bytes = 0;
+  uint64_t string_bytes = 0;      // This part of `piece_bytes` is in tables with separate strings.
+  uint64_t long_value_bytes = 0;  // This part of `bytes` holds the strings above 1 MiB.
+  uint64_t erased_long_value_bytes = 0;  // About so much of those is dead.
+  uint64_t spill_bytes = 0;
+  uint64_t row_bytes = 0;      // This is the size of the tables of rows.
+  uint64_t raw_row_bytes = 0;  // Their keys and values have this size outside of a table.
+  // The rows of the bottom level, which has no more than one for each key.
+  uint64_t bottom_rows = 0;
+  uint64_t bottom_row_bytes = 0;
+  uint64_t newest_bytes = 0;  // This is the largest level 0 of any column family.
+  uint64_t largest_table_bytes = 0;
+  uint64_t compacting_bytes = 0;  // This is the input of all running compactions.
 };
 
 }  // namespace holdfast::snapshot

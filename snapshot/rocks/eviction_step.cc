@@ -48,12 +48,17 @@ struct EvictionStep::State {
   uint64_t erased_rows = 0;  // These leave nothing for the sweep.
 };
 
-uint64_t EvictionStep::StringBytesOf(const LiveTier& tier) {
-  return tier.database_->piece_family->tables().Sum().string_bytes;
+uint64_t EvictionStep::KnownDeadBytes(const LiveTier& tier) {
+  const PieceTables::Totals totals = tier.database_->piece_family->tables().Sum();
+  return totals.bytes - totals.live_bytes;
 }
 
-uint64_t EvictionStep::ReplacedBytesOf(const LiveTier& tier) {
-  return tier.database_->piece_family->tables().released_bytes();
+bool EvictionStep::IsSeparateString(const LiveTier& tier, uint64_t value_id) {
+  return value_id != 0 && tier.database_->piece_family->tables().TableOfString(value_id) != nullptr;
+}
+
+void EvictionStep::NoteDeletedRows(LiveTier& tier, uint64_t rows) {
+  tier.database_->sweep_debt.ExcuseRows(rows);
 }
 
 EvictionStep::EvictionStep(LiveTier& tier)
@@ -69,12 +74,6 @@ EvictionStep::~EvictionStep() {
     database_.sweep_debt.NoteEviction(kCreditedSteps * state_->strings.size(), state_->erased_rows);
   database_.sweep_debt.SetPaused(false);
 }
-
-bool EvictionStep::IsSeparateString(uint64_t value_id) const {
-  return database_.piece_family->tables().TableOfString(value_id) != nullptr;
-}
-
-void EvictionStep::NoteDeletedRow() { ++state_->erased_rows; }
 
 Result<bool> EvictionStep::CleanWithoutDeleting() {
   return database_.piece_cleaner->Step(PieceCleaner::Effort::kSteady, PieceCleaner::Clock::now());

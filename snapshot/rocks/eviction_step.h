@@ -2,7 +2,7 @@
 // takes the oldest piece tables and lists the keys of their separate strings. The caller deletes
 // some of these keys. The step then frees their strings, and rewrites the tables without them.
 //
-// There is one object at a time, and no PiecewiseCompaction beside it. One thread uses it, and
+// There is one object at a time, and no RangeCleaner::Pass beside it. One thread uses it, and
 // holds no lock. Errors are those of LiveTier, and the tier keeps its contents after one.
 #pragma once
 
@@ -32,19 +32,18 @@ class EvictionStep {
     std::vector<Key> keys = {};
   };
 
-  // Returns the size of the piece tables that have separate strings. Any thread may call it.
-  static uint64_t StringBytesOf(const LiveTier& tier);
-  // Returns the size of the piece tables that were replaced after the last checkpoint linked them.
-  static uint64_t ReplacedBytesOf(const LiveTier& tier);
+  // These three need no step, and any thread may call them. The first returns the size of the
+  // pieces and strings that the sweeps have found to be dead.
+  static uint64_t KnownDeadBytes(const LiveTier& tier);
+  static bool IsSeparateString(const LiveTier& tier, uint64_t value_id);
+  // The caller has deleted so many keys whose values lie in their rows.
+  static void NoteDeletedRows(LiveTier& tier, uint64_t rows);
 
   explicit EvictionStep(LiveTier& tier);
   ~EvictionStep();
   EvictionStep(const EvictionStep&) = delete;
   EvictionStep& operator=(const EvictionStep&) = delete;
 
-  bool IsSeparateString(uint64_t value_id) const;
-  // The caller has deleted a key whose value lies in its row.
-  void NoteDeletedRow();
   // Runs one job that frees space or merges tables without any deletion. It returns false if no
   // such job is worthwhile.
   Result<bool> CleanWithoutDeleting();

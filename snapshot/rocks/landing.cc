@@ -74,8 +74,11 @@ void Landing::Erase(Family family, std::string_view key) {
   pending_[family].batch.Add(key).erase = true;
 }
 
+// A compaction ends a table only before a key, and a range deletion is none. Without this key, a
+// table could reach across many ranges of the RangeCleaner, and would tie them to one job.
 void Landing::EraseRange(Family family, std::string from, std::string end) {
   HF_CHECK(from < end);
+  Erase(family, from);
   pending_[family].ranges.emplace_back(std::move(from), std::move(end));
 }
 
@@ -169,7 +172,7 @@ std::vector<rocksdb::IngestExternalFileArg> Landing::Files() const {
 }
 
 Status Landing::Ingest() {
-  HF_CHECK(pending_[kRows].batch.changes().empty());
+  HF_CHECK(pending_[kRows].batch.changes().size() == pending_[kRows].ranges.size());
   const auto ingest_files = [this] { return IngestFiles(); };
   HF_TRY_STATUS(rows_.changes().empty()
                     ? ingest_files()

@@ -10,6 +10,7 @@
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "snapshot/compaction/compaction_backlog.h"
+#include "snapshot/compaction/level_zero_merger.h"
 #include "snapshot/compaction/table_sizing.h"
 #include "snapshot/env/cached_reads.h"
 #include "snapshot/env/rocks_checkpoint.h"
@@ -149,6 +150,11 @@ Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image, bool u
 bool LiveTier::CheckpointIsStale() const {
   return database_->piece_cleaner->CheckpointIsStale() ||
          database_->replaced_tables.CheckpointIsStale();
+}
+
+uint64_t LiveTier::ReplacedBytes() const {
+  return database_->piece_family->tables().released_bytes() +
+         database_->replaced_tables.BytesMissingFrom(database_->LiveTables());
 }
 
 // A table that RocksDB has just ingested is listed only when the lock is released.
@@ -346,23 +352,44 @@ void LiveTier::Cancel() {
 
 void LiveTier::SetTableBytes(uint64_t bytes) { database_->table_sizing->SetLimitedBytes(bytes); }
 
+// The RangeCleaner does nothing while a table is damaged, but RocksDB still merges the newer ones.
+void LiveTier::SetRangeBytes(uint64_t bytes) {
+  if (database_->merge_mode.merges_little()) bytes = 0;
+  database_->level_zero_merger->SetRangeBytes(LevelZeroMerger::kDiskLimit, bytes);
+}
+
 bool LiveTier::IsFinishedTable(std::string_view name) const {
   return database_->catalog->IsFinished(name);
 }
 
 LiveTierLayout LiveTier::Layout() const {
   LiveTierLayout layout;
-  layout.bytes = layout.unmerged_bytes = database_->spill->Figures().disk_bytes;
+  layout.spill_bytes = database_->spill->Figures().disk_bytes;
+  layout.bytes = layout.unmerged_bytes = layout.spill_bytes;
   for (size_t family = 0; family < kFamilies; ++family) {
     const auto tables = database_->catalog->Of(static_cast<Family>(family));
     layout.bytes += tables->all.bytes;
     layout.unmerged_bytes += tables->all.bytes - tables->bottom.bytes;
+    layout.newest_bytes = std::max(layout.newest_bytes, tables->newest.bytes);
+    layout.largest_table_bytes = std::max(layout.largest_table_bytes, tables->largest_bytes);
+    layout.compacting_bytes += tables->compacting_bytes;
     if (family == kExpiries) layout.hint_bytes = tables->all.bytes;
+    if (family == kChunks) layout.long_value_bytes = tables->all.bytes;
+    if (family != kRows) continue;
+    layout.row_bytes = tables->all.bytes;
+    layout.raw_row_bytes = tables->all.contents.raw_bytes;
+    layout.bottom_rows = tables->bottom.contents.entries;
+    layout.bottom_row_bytes = tables->bottom.bytes;
   }
+  layout.erased_long_value_bytes =
+      std::min(layout.long_value_bytes, database_->full_compaction->dead_bytes(kChunks));
   const uint64_t piece_bytes = database_->catalog->DiskBytes(TableCatalog::kPieces);
   const PieceTables::Totals pieces = database_->piece_family->tables().Sum();
   layout.bytes += piece_bytes;
   layout.piece_bytes = piece_bytes;
+  layout.string_bytes = std::min(piece_bytes, pieces.string_bytes);
+  layout.largest_table_bytes = std::max(layout.largest_table_bytes, pieces.largest_bytes);
+  layout.compacting_bytes += database_->piece_family->rewriting_bytes();
   layout.unmerged_piece_bytes = std::min(piece_bytes, pieces.unsettled_bytes);
   layout.unmerged_bytes += layout.unmerged_piece_bytes;
   layout.tolerated_bytes =

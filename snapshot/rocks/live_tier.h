@@ -165,6 +165,9 @@ class LiveTier {
   // Compactions write tables of about this size into the lowest levels. 0 restores the default.
   // A tier that would then have too many tables writes larger ones.
   void SetTableBytes(uint64_t bytes);
+  // Turns the automatic compactions off, because a disk limit is near. The caller then has to run a
+  // RangeCleaner with ranges of about this size. 0 turns them on again.
+  void SetRangeBytes(uint64_t bytes);
   // What compactions may write; 0: no limit, as at first. Landings do not count.
   void SetCompactionRate(uint64_t bytes_per_s);
   // While this is set, writers may be waiting behind any landing, so none runs at a low priority.
@@ -180,6 +183,8 @@ class LiveTier {
   Status Checkpoint(const std::string& path);
   // Returns true if the tier is idle, and the last checkpoint links many tables that were replaced.
   bool CheckpointIsStale() const;
+  // Returns the size of the tables that were replaced after the last checkpoint linked them.
+  uint64_t ReplacedBytes() const;
   // Returns true if a piece table has chunks of a separate string, even if they are dead.
   bool HasSeparateStrings() const;
   // What work in the background met that nobody was told of: a table that cannot be read right. All
@@ -212,7 +217,7 @@ class LiveTier {
   friend class EvictionStep;
   friend class ExpirySweep;
   friend class PieceCollector;
-  friend class PiecewiseCompaction;
+  friend class RangeCleaner;
   explicit LiveTier(std::unique_ptr<TierDatabase> database);
 
   std::unique_ptr<TierDatabase> database_;

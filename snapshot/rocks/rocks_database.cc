@@ -15,6 +15,7 @@
 #include "holdfast/check.h"
 #include "snapshot/compaction/compaction_backlog.h"
 #include "snapshot/compaction/free_space_check.h"
+#include "snapshot/compaction/level_zero_merger.h"
 #include "snapshot/compaction/table_sizing.h"
 #include "snapshot/compression/row_table.h"
 #include "snapshot/env/cached_reads.h"
@@ -79,6 +80,7 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   made.ttl = 0;
   made.periodic_compaction_seconds = 0;
   made.level0_file_num_compaction_trigger = kMostRuns;
+  made.disable_auto_compactions = options.range_bytes != 0;
   made.target_file_size_base = options.table_bytes;
   made.compression = rocksdb::kLZ4Compression;
   made.bottommost_compression = options.zstd ? rocksdb::kZSTD : rocksdb::kLZ4Compression;
@@ -265,7 +267,7 @@ Status TierDatabase::PrepareOpening(const LiveTierOptions& tier_options) {
   options.env = env.get();
   options.max_manifest_file_size = ManifestLimitFor(*env, directory, names);
   options.rate_limiter = limiter;
-  options.sst_partitioner_factory = cuts;
+  options.sst_partitioner_factory = splitter;
   options.listeners = {LowersCompactions(), free_space, errors, row_compression, catalog};
   options.listeners.push_back(repairs->Listener());
   options.listeners.push_back(repairs->SpareFilterListener());
@@ -294,14 +296,26 @@ Status TierDatabase::FinishOpening(const LiveTierOptions& tier_options) {
   replaced_tables.NoteCheckpoint(LiveTables());
   spill = std::make_unique<SpillLog>(*this, tier_options);
   index_memory->Attach(*db, families);
-  table_sizing =
-      std::make_unique<TableSizing>(TableSizing::Tier{*this, *cuts, *piece_cleaner, spill->sizes()},
-                                    tier_options.table_bytes, tier_options.memory_limit);
+  table_sizing = std::make_unique<TableSizing>(
+      TableSizing::Tier{*this, *splitter, *piece_cleaner, spill->sizes()}, tier_options.table_bytes,
+      tier_options.memory_limit);
   table_sizing->Update();
+  StartLevelZeroMerger(tier_options.range_bytes);
   open_files = std::make_unique<OpenFileBudget>(*this, tier_options.open_tables);
   open_files->Rebalance();
   open_files->OpenInBackground();
   return {};
+}
+
+// A tier of a few ranges has room for any compaction. It may be about to receive a large import,
+// during which nobody would run the RangeCleaner.
+void TierDatabase::StartLevelZeroMerger(uint64_t range_bytes) {
+  constexpr uint64_t kLeastRanges = 3;
+  level_zero_merger = std::make_unique<LevelZeroMerger>(*this, *full_compaction, range_bytes != 0);
+  uint64_t bytes = 0;
+  for (size_t which = 0; which < kFamilies; ++which) bytes += catalog->DiskBytes(which);
+  level_zero_merger->SetRangeBytes(LevelZeroMerger::kDiskLimit,
+                                   bytes / kLeastRanges > range_bytes ? range_bytes : 0);
 }
 
 void TierDatabase::FindNextValueId() {
@@ -391,6 +405,7 @@ TierDatabase::~TierDatabase() {
   if (pieces != nullptr) pieces->Close();
   if (limiter != nullptr) limiter->LetGo();
   rocksdb::CancelAllBackgroundWork(db, false);
+  level_zero_merger.reset();
   full_compaction.reset();
   if (index_memory != nullptr) index_memory->Stop();
   // No job of RocksDB's still has what goes now.

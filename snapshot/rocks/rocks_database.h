@@ -23,7 +23,7 @@
 #include "snapshot/compaction/index_memory.h"
 #include "snapshot/compaction/merge_mode.h"
 #include "snapshot/compaction/replaced_tables.h"
-#include "snapshot/compaction/table_cuts.h"
+#include "snapshot/compaction/table_splitter.h"
 #include "snapshot/env/low_priority.h"
 #include "snapshot/env/timer_thread.h"
 #include "snapshot/format/live_tier_types.h"
@@ -39,6 +39,7 @@
 
 namespace holdfast::snapshot {
 
+class LevelZeroMerger;
 class OpenFileBudget;
 class PieceCleaner;
 class PieceFamily;
@@ -81,15 +82,15 @@ struct TierDatabase : RowDatabase {
   std::shared_ptr<CompactionLimiter> limiter;
   std::unique_ptr<TableRepairs> repairs;  // It is null in a database that is only read.
   MergeMode merge_mode{*this};
-  std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
+  std::shared_ptr<TableSplitter> splitter = std::make_shared<TableSplitter>();
   ReplacedTables replaced_tables;
   // The catalog had this version when `replaced_tables` last got the live tables.
   std::atomic<uint64_t> version_at_last_look{UINT64_MAX};
   // The spill log had been flushed so often when the stale rows were last counted.
   std::atomic<uint64_t> flushes_at_row_count{UINT64_MAX};
-  std::atomic<bool> compacts_piecewise{false};
-  std::atomic<bool> spilling{false};          // See LiveTier::SetSpilling.
-  std::unique_ptr<LowPriorityThread> writer;  // It writes the files that land.
+  std::atomic<bool> compacts_piecewise{false};  // A RangeCleaner::Pass exists.
+  std::atomic<bool> spilling{false};            // See LiveTier::SetSpilling.
+  std::unique_ptr<LowPriorityThread> writer;    // It writes the files that land.
   TimerThread timer;
   std::unique_ptr<PieceFamily> piece_family;
   std::unique_ptr<rocksdb::DB> owned_db;  // RocksHandles::db points to it.
@@ -109,7 +110,8 @@ struct TierDatabase : RowDatabase {
   IngestionLock ingestion_lock;
   // A landing holds it from the numbering of its pieces to their ingestion. It is taken first.
   std::mutex numbering_mutex;
-  // These two are null in a database that is only read.
+  // These three are null in a database that is only read.
+  std::unique_ptr<LevelZeroMerger> level_zero_merger;
   std::unique_ptr<TableSizing> table_sizing;
   std::unique_ptr<OpenFileBudget> open_files;
 
@@ -126,6 +128,7 @@ struct TierDatabase : RowDatabase {
                 const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
   Status CheckLastChunk(const ColdHeader& header) const;
   Status ReadFromChunks(const ColdHeader& header, const TakePiece& take) const;
+  void StartLevelZeroMerger(uint64_t range_bytes);
   void FindNextValueId();
   Status OpenPieces();
 };

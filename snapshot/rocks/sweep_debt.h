@@ -16,7 +16,14 @@ class SweepDebt {
  public:
   // A pass ends before a third of the values are replaced, so about a sixth are dead and unmarked.
   void NoteNewValue() { new_urgent_.fetch_add(kChecksPerNewValue); }
-  void NoteErasedRows(uint64_t rows) { new_other_.fetch_add(rows * kChecksPerErasedRow); }
+  // Calls must not overlap.
+  void NoteErasedRows(uint64_t rows) {
+    const uint64_t excused = std::min(rows, excused_rows_.load());
+    excused_rows_.fetch_sub(excused);
+    new_other_.fetch_add((rows - excused) * kChecksPerErasedRow);
+  }
+  // So many of the next erased rows are known to leave no value behind.
+  void ExcuseRows(uint64_t rows) { excused_rows_.fetch_add(rows); }
   void NoteDroppedSpace() { has_dropped_space_.store(true); }
   // Such a sweep pays the debt so far. Another one follows when a part of the disk has been
   // written, so its checks also pay for the next new values.
@@ -67,6 +74,7 @@ class SweepDebt {
   std::atomic<uint64_t> new_urgent_{0};
   std::atomic<uint64_t> new_other_{0};
   std::atomic<uint64_t> new_credit_{0};
+  std::atomic<uint64_t> excused_rows_{0};
   std::atomic<bool> has_dropped_space_{false};
   std::atomic<bool> has_swept_all_{false};
   std::atomic<bool> is_paused_{false};

@@ -1,4 +1,4 @@
-"""Values for a cache that evicts in steps. Each is long enough to be stored apart from its row.
+"""Values for a cache that evicts in steps. Only the short ones are stored in their rows.
 
 One command writes a whole value, so an eviction cannot leave a part of it.
 """
@@ -9,7 +9,7 @@ import random
 
 ITEMS, ITEM_BYTES = 20, 1500
 COLLECTION_BYTES = ITEMS * ITEM_BYTES
-STRING_BYTES = 70_000
+STRING_BYTES, SHORT_BYTES = 70_000, 3500
 
 # The command `read` is answered with `reply`, or with `absent` after an eviction.
 Value = collections.namedtuple("Value", "write read reply absent")
@@ -18,8 +18,8 @@ Value = collections.namedtuple("Value", "write read reply absent")
 def value_of(key):
     """The key begins with its type and a colon, and decides the value."""
     kind, rng = key.split(b":")[0], random.Random(key)
-    if kind == b"string":
-        string = rng.randbytes(STRING_BYTES)
+    if kind in (b"string", b"short"):
+        string = rng.randbytes(STRING_BYTES if kind == b"string" else SHORT_BYTES)
         return Value((b"SET", key, string), (b"GET", key), string, None)
     items = [rng.randbytes(ITEM_BYTES) for _ in range(ITEMS)]
     if kind == b"json":

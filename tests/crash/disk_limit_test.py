@@ -79,11 +79,11 @@ def case_restart(binary, folder):
 
 def case_first_round_after_a_restart(binary, folder):
     """It knows the live data from the tier. With 81% of the limit, no round is due by itself.
-    The values lie in their rows, because longer ones would be evicted in steps."""
+    The values exceed 1 MiB, because shorter ones would be evicted in steps."""
     with start(binary, folder, DROPS, limit=0) as server:
         with server.connect(timeout_s=60) as client:
-            for first in range(0, 9000, 100):
-                client.pipeline([("SET", n, os.urandom(3000)) for n in range(first, first + 100)])
+            for n in range(25):
+                client.must("SET", n, os.urandom(1_080_000))
             client.must("COMPACT")
         for limit, drops in (3 * LIMIT // 2, False), (LIMIT, True):
             server.kill()
@@ -91,7 +91,7 @@ def case_first_round_after_a_restart(binary, folder):
                 client.must("CONFIG", "SET", "max-disk", limit)
                 client.must("COMPACT")
                 expect("keys are dropped only above three quarters of the limit",
-                       (client.must("DBSIZE") < 9000) == drops)
+                       (client.must("DBSIZE") < 25) == drops)
 
 
 def case_lowered_limit(binary, folder):

@@ -86,12 +86,13 @@ Status ColdDropper::Walk(Pass pass) {
       }};
   // A pass that ends early would otherwise always take its keys from the same shards.
   const std::span<keyspace::Shard> shards = keyspace_.shards();
+  const memtable::KeyOrder width = memtable::kOrderEnd / shards.size();
   const size_t first = random_.Below(shards.size());
   for (size_t done = 0; done < shards.size() && IsWalking(); ++done) {
-    keyspace::Shard& shard = shards[(first + done) % shards.size()];
+    const memtable::KeyOrder from = (first + done) % shards.size() * width;
     if (pass.counts)
       counts_.share_of_shards = static_cast<double>(done + 1) / static_cast<double>(shards.size());
-    HF_TRY_STATUS(candidates_.List(shard, visitor));
+    HF_TRY_STATUS(candidates_.List(from, from + width, visitor));
   }
   HF_TRY_STATUS(progress_(deleted_keys_));
   DeleteFromBatch();

@@ -84,18 +84,26 @@ bool DiskCandidates::Begin(uint64_t live_bytes) {
   return true;
 }
 
-Status DiskCandidates::List(keyspace::Shard& shard, const Visitor& visitor) {
-  HF_CHECK(most_key_bytes_ > 0);
+Status DiskCandidates::List(memtable::KeyOrder from, memtable::KeyOrder end,
+                            const Visitor& visitor) {
   for (int database = 0; database < keyspace_.databases(); ++database) {
-    if (!HF_TRY(ListRows(shard, database, visitor))) break;
-    if (!HF_TRY(ListMemory(shard, database, visitor))) break;
+    if (!HF_TRY(List(database, from, end, visitor))) break;
   }
   return {};
 }
 
+Result<bool> DiskCandidates::List(int database, memtable::KeyOrder from, memtable::KeyOrder end,
+                                  const Visitor& visitor) {
+  const memtable::KeyOrder width = memtable::kOrderEnd / keyspace_.shards().size();
+  HF_CHECK(most_key_bytes_ > 0 && from <= end && end <= from - from % width + width);
+  const Part part{keyspace_.shards()[from / width], database, from, end};
+  if (!HF_TRY(ListRows(part, visitor))) return false;
+  return ListMemory(part, visitor);
+}
+
 // Where the names of damaged keys are lost, a list fails after it has shown the other rows.
-Result<bool> DiskCandidates::ListRows(keyspace::Shard& shard, int database,
-                                      const Visitor& visitor) {
+Result<bool> DiskCandidates::ListRows(const Part& part, const Visitor& visitor) {
+  const auto& [shard, database, from, end] = part;
   keyspace::LockedShards locks(keyspace_);
   locks.LockOne(shard);
   const keyspace::SpaceId space = keyspace_.space(database);
@@ -103,16 +111,14 @@ Result<bool> DiskCandidates::ListRows(keyspace::Shard& shard, int database,
   if (shard.residency->cold(database).keys == 0 && (table == nullptr || table->size() == 0))
     return true;
   locks.Release();
-  const memtable::KeyOrder width = memtable::kOrderEnd / keyspace_.shards().size();
-  const memtable::KeyOrder end = width * (shard.index + 1);
   std::vector<Key> rows;
   memtable::KeyOrder after_rows = 0;
   const auto take = [&](const auto& key, const auto& header, uint64_t disk_bytes) {
     after_rows = key.order + 1;
-    rows.push_back(
-        {space, std::string(key.name), header.expiry_ms, disk_bytes, StringIdOf(header)});
+    rows.push_back({space, std::string(key.name), header.expiry_ms, disk_bytes, StringIdOf(header),
+                    header.value_id == 0});
   };
-  for (memtable::KeyOrder next = end - width; next < end; rows.clear()) {
+  for (memtable::KeyOrder next = from; next < end; rows.clear()) {
     const auto listed = tier_.live_tier().ListSizes(space, next, end, kKeysPerDropStep, take);
     if (!listed) tier_.repair().NoteFailure(listed.error());
     next = listed.value_or(rows.empty() ? end : after_rows);
@@ -127,17 +133,19 @@ Result<bool> DiskCandidates::ListRows(keyspace::Shard& shard, int database,
 }
 
 // A partly cold key is taken from memory, because it may have been renamed since it was written.
-Result<bool> DiskCandidates::ListMemory(keyspace::Shard& shard, int database,
-                                        const Visitor& visitor) {
-  for (memtable::KeyOrder next = 0; next < memtable::kOrderEnd;) {
+Result<bool> DiskCandidates::ListMemory(const Part& part, const Visitor& visitor) {
+  keyspace::Shard& shard = part.shard;
+  const int database = part.database;
+  for (memtable::KeyOrder next = part.from; next < part.end;) {
     keyspace::LockedShards locks(keyspace_);
     locks.LockOne(shard);
     const keyspace::ColdCount& cold = shard.residency->cold(database);
     if (cold.partial + cold.references == 0) break;
     next = shard.table(database)->Scan(next, kKeysPerDropStep, [&](const memtable::Entry& entry) {
-      if (!KeyRemover::IsPartlyCold(entry)) return;
+      if (!KeyRemover::IsPartlyCold(entry) || entry.order() >= part.end) return;
       Key key{keyspace_.space(database), std::string(entry.key()), entry.expiry_ms(),
               BytesOfPartlyCold(entry)};
+      key.is_reference = entry.reference() != nullptr;
       SetWorth(shard, key, entry.order(), &entry);
       visitor.take(std::move(key));
     });

@@ -6,7 +6,7 @@
 // resources.md, "Choosing the keys to delete", has the rules.
 //
 // An object serves one choice of keys, on a thread that holds no lock. It reads the tier. If a row
-// cannot be read, it skips the rest of that shard.
+// cannot be read, it skips the rest of that list.
 #pragma once
 
 #include <cstddef>
@@ -30,8 +30,10 @@ class DiskCandidates {
     keyspace::SpaceId space = 0;
     std::string name;
     UnixMs expiry_ms = memtable::kNoExpiry;
-    uint64_t bytes = 0;      // The key takes about so much on disk.
-    uint64_t string_id = 0;  // It is set for a wholly cold string that may be a separate one.
+    uint64_t bytes = 0;         // The key takes about so much on disk.
+    uint64_t string_id = 0;     // It is set for a wholly cold string that may be a separate one.
+    bool is_in_row = false;     // The key's row holds its whole value.
+    bool is_reference = false;  // Memory has only a reference to the key's string.
     std::optional<double> worth = std::nullopt;  // It is null if the key may not be deleted.
   };
   struct Visitor {
@@ -47,8 +49,12 @@ class DiskCandidates {
   // Fixes the policy and the time, so that worths are comparable. It returns false if no key can be
   // deleted now, and then nothing else may be called. The data takes about `live_bytes` on disk.
   bool Begin(uint64_t live_bytes);
-  // Shows the keys of a shard that take space on disk.
-  Status List(keyspace::Shard& shard, const Visitor& visitor);
+  // Shows the keys of all databases that take space on disk, and whose orders lie from `from` to
+  // before `end`. These orders belong to one shard.
+  Status List(memtable::KeyOrder from, memtable::KeyOrder end, const Visitor& visitor);
+  // Does so for one database. Returns false if the visitor has ended the list.
+  Result<bool> List(int database, memtable::KeyOrder from, memtable::KeyOrder end,
+                    const Visitor& visitor);
   // Sets the worth of a key whose row the caller has found.
   void Rank(Key& key);
   // Returns true if the key was deleted. Call EndDeletions before any work that takes long.
@@ -58,8 +64,15 @@ class DiskCandidates {
   bool has_given_up() const { return has_given_up_; }
 
  private:
-  Result<bool> ListRows(keyspace::Shard& shard, int database, const Visitor& visitor);
-  Result<bool> ListMemory(keyspace::Shard& shard, int database, const Visitor& visitor);
+  struct Part {
+    keyspace::Shard& shard;
+    int database = 0;
+    memtable::KeyOrder from = 0;
+    memtable::KeyOrder end = 0;
+  };
+
+  Result<bool> ListRows(const Part& part, const Visitor& visitor);
+  Result<bool> ListMemory(const Part& part, const Visitor& visitor);
   bool RankRow(const keyspace::Shard& shard, Key& key) const;
   void SetWorth(const keyspace::Shard& shard, Key& key, memtable::KeyOrder order,
                 const memtable::Entry* entry) const;

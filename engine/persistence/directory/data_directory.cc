@@ -26,6 +26,7 @@
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/directory/start_choice.h"
 #include "engine/persistence/directory/start_findings.h"
+#include "engine/persistence/disk/disk_budget.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
@@ -113,6 +114,17 @@ int MaxOpenTables(const config::Config& config) {
   const rlim_t left = limit.rlim_cur - std::min(limit.rlim_cur, clients);
   const rlim_t for_others = serves ? std::clamp(kEnoughForOthers, left / 4, left / 2) : left / 2;
   return static_cast<int>(std::clamp(left - for_others, kMinimum, kMaximum));
+}
+
+// RocksDB would begin a large compaction before the DiskLimit has measured anything. A cache
+// without `max-disk` may be near the limit of its volume.
+uint64_t FirstRangeBytes(const config::Config& config, const std::string& directory) {
+  auto limit = static_cast<uint64_t>(config.Integer("max-disk"));
+  if (limit == 0 &&
+      config.Enum<config::MaxDiskPolicy>("max-disk-policy") == config::MaxDiskPolicy::kDropColdest)
+    limit = aof::VolumeOf(directory).value_or(aof::VolumeFacts()).free_bytes;
+  limit = std::min(limit, DiskUsage::kUnlimited);
+  return limit == 0 ? 0 : DiskBudget{.limit = limit, .usage = {.tier = limit}}.RangeBytes();
 }
 
 }  // namespace
@@ -330,6 +342,7 @@ Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
               .zstd = codec == config::ColdCompression::kZstd,
               .disk = snapshot::DiskThatBorrowsFrom(reserve_),
               .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0)),
+              .range_bytes = FirstRangeBytes(core_.config(), LogDirectory()),
               .repairs_tables = borrows_checkpoint_});
   std::unique_ptr<ColdTier> tier =
       HF_TRY(core_.failures().Note(std::move(opened), FailureCause::kDamagedCheckpoint));

@@ -29,14 +29,18 @@ constexpr uint64_t kAdmittedPercent = 4;  // between two measurements
 // slowed before that, in proportion to the room that is left. A snapshot does not shrink the tier,
 // so their pace also falls as the tier nears a mark of its own.
 constexpr uint64_t kSteadySlowedPercent = 105;
-constexpr uint64_t kSteadyCompactionCeilingPercent = 117;
-constexpr uint64_t kSteadyHeldPercent = 120;
-constexpr uint64_t kSteadyTierPercent = 105;
+constexpr uint64_t kSteadyCompactionCeilingPercent = 114;
+constexpr uint64_t kSteadyHeldPercent = 118;
+constexpr uint64_t kSteadySlowedTierPercent = 88;
+constexpr uint64_t kSteadyTierPercent = 98;
 
 // These two are percentages of the room for the tier.
 constexpr uint64_t kStepAbovePercent = 85;
 constexpr uint64_t kMostSteppedPercent = 115;
-constexpr uint64_t kUnmergedRowsPercent = 8;
+
+// Writers are slowed between these sizes of level 0, which are numbers of ranges.
+constexpr uint64_t kSlowedBacklogRanges = 2;
+constexpr uint64_t kMostBacklogRanges = 6;
 
 // A volume may be full only for a moment, and its limit rises when a compaction has split the
 // largest tables. It is therefore measured again before more than this is deleted.
@@ -51,11 +55,23 @@ constexpr uint64_t PercentOf(uint64_t bytes, uint64_t percent) {
   return bytes / 100 * percent + bytes % 100 * percent / 100;
 }
 
+// A job of a large store takes many seconds, and frees nothing before its end. Writers that got a
+// fixed share of the room each second would use it up early and then stand still. So the pace falls
+// with the square of the room, from a speed that does not depend on the size of the store.
+uint64_t PaceFor(uint64_t room, uint64_t full_room) {
+  constexpr double kFullPaceBytes = 160e6;
+  constexpr double kMostTimesRoom = 4;
+  const auto bytes = static_cast<double>(room);
+  const double share = std::min(bytes / static_cast<double>(full_room + 1), 1.0);
+  return static_cast<uint64_t>(std::min(kFullPaceBytes * share * share, kMostTimesRoom * bytes));
+}
+
 // Piece tables are cleaned one by one, so a backlog of them needs no more room or work later.
 bool CompactionLags(const DiskBudget& budget) {
   const DiskUsage& usage = budget.usage;
-  return budget.CompactionDue() && usage.unmerged - usage.unmerged_pieces + usage.pending >
-                                       PercentOf(budget.limit, kMostUnmergedPercent);
+  return !budget.evicts_in_steps && budget.CompactionDue() &&
+         usage.unmerged - usage.unmerged_pieces + usage.pending >
+             PercentOf(budget.limit, kMostUnmergedPercent);
 }
 
 // A cache may exceed max-disk while it makes room. The space beyond a volume's limit is reserved.
@@ -66,14 +82,26 @@ bool MayExceedLimit(const DiskBudget& budget) { return budget.drops && budget.sp
 uint64_t DiskBudget::Room() const { return limit - std::min(kept, limit / 2); }
 
 bool DiskBudget::CleansSteadily() const {
-  return MayExceedLimit(*this) && usage.tier - usage.pieces < usage.tier / 4;
+  return MayExceedLimit(*this) && can_drop &&
+         (evicts_in_steps || usage.tier - usage.pieces < usage.tier / 4);
 }
 
+// A step does not know where the space of a large key lies, so it cannot free that at once.
+bool DiskBudget::SuitsSteps(uint64_t live_bytes) const {
+  return MayExceedLimit(*this) && can_reclaim && can_drop && live_bytes <= MostSteppedBytes() &&
+         usage.large_keys <= usage.tier / 4;
+}
+
+uint64_t DiskBudget::LeastLiveBytes() const { return PercentOf(Room(), kDropAbovePercent); }
+
 // After the limit was lowered by much, one round copies less than steps would.
-bool DiskBudget::SuitsSteps(uint64_t live_bytes, uint64_t string_bytes) const {
-  return CleansSteadily() && can_reclaim && can_drop && ShareToDrop(live_bytes) > 0 &&
-         live_bytes <= PercentOf(Room(), kMostSteppedPercent) &&
-         string_bytes >= usage.tier - usage.tier / 4;
+uint64_t DiskBudget::MostSteppedBytes() const { return PercentOf(Room(), kMostSteppedPercent); }
+
+// A cache is certain to get full. It begins early, because the last automatic compaction keeps all
+// other work waiting.
+bool DiskBudget::NeedsSmallJobs(bool did_before) const {
+  const uint64_t percent = (drops ? kIdlePercent / 4 : kIdlePercent) / (did_before ? 2 : 1);
+  return !FarBelowLimit() || usage.tier >= PercentOf(limit, percent);
 }
 
 // The checkpoint keeps the tables that a step replaces. A step still waits for a snapshot no sooner
@@ -81,11 +109,6 @@ bool DiskBudget::SuitsSteps(uint64_t live_bytes, uint64_t string_bytes) const {
 bool DiskBudget::StepDue() const {
   return usage.tier > PercentOf(Room(), kStepAbovePercent) &&
          (Committed() <= PercentOf(limit, kSteadyHeldPercent) || !SnapshotDue(/*compacting=*/true));
-}
-
-bool DiskBudget::RowsNeedCompaction() const {
-  return CompactionDue() &&
-         usage.unmerged - usage.unmerged_pieces > PercentOf(limit, kUnmergedRowsPercent);
 }
 
 uint64_t DiskBudget::Used() const {
@@ -108,19 +131,34 @@ uint64_t DiskBudget::Allowance() const {
   const uint64_t room = Ceiling() - std::min(Ceiling(), Committed());
   if (spare != 0) return std::max(std::min(room, limit - std::min(limit, Used())) / 2, kLeastBytes);
   if (!can_reclaim) return UINT64_MAX;
+  constexpr uint64_t kMostLeastPaceBytes = uint64_t{512} << 10;
+  const uint64_t least_pace = std::clamp(limit / 400, kLeastBytes, kMostLeastPaceBytes);
+  const uint64_t by_backlog = std::max(PaceByBacklog().value_or(UINT64_MAX), least_pace);
   if (CleansSteadily() && !CompactionLags(*this)) {
     const auto room_below = [this](uint64_t percent, uint64_t bytes) {
       return PercentOf(limit, percent) - std::min(PercentOf(limit, percent), bytes);
     };
-    const uint64_t steady = std::min(room_below(kSteadyHeldPercent, Committed()),
-                                     room_below(kSteadyTierPercent, usage.tier) / 3 * 2);
+    const uint64_t in_files = room_below(kSteadyHeldPercent, Committed());
+    const uint64_t in_tier = room_below(kSteadyTierPercent, usage.tier);
     // Slowed writers get it in many small parts, and others at once.
-    const uint64_t part = Admission() == DiskAdmission::kOpen ? 3 : 1;
-    return std::max({steady / part, limit / 400, kLeastBytes});
+    if (Admission() == DiskAdmission::kOpen)
+      return std::max(std::min(in_files, in_tier) / 3, least_pace);
+    const uint64_t by_tier =
+        PaceFor(in_tier, PercentOf(limit, kSteadyTierPercent - kSteadySlowedTierPercent));
+    return std::max(std::min({in_files, by_tier, by_backlog}), least_pace);
   }
   // What lands beyond the room of one compaction costs another pass over the whole tier.
   const uint64_t step = PercentOf(limit, kAdmittedPercent) / (CompactionLags(*this) ? 8 : 1);
-  return std::max(FarBelowLimit() ? room / 4 : std::min(room / 2, step), kLeastBytes);
+  return std::max(FarBelowLimit() ? room / 4 : std::min({room / 2, step, by_backlog}), kLeastBytes);
+}
+
+// Returns nothing while the compactions keep up with the new tables.
+std::optional<uint64_t> DiskBudget::PaceByBacklog() const {
+  const uint64_t range = RangeBytes();
+  if (spare != 0 || FarBelowLimit() || usage.newest <= kSlowedBacklogRanges * range)
+    return std::nullopt;
+  const uint64_t most = kMostBacklogRanges * range;
+  return PaceFor(most - std::min(most, usage.newest), most - kSlowedBacklogRanges * range);
 }
 
 // After the limit was lowered, the files may exceed it by any amount.
@@ -129,7 +167,7 @@ uint64_t DiskBudget::RoomForCompaction() const {
   uint64_t most = PercentOf(limit, kCompactionCeilingPercent);
   if (usage.tier + kept > most) return Scale() / kPartOfLargeTier;
   if (CleansSteadily()) {
-    // Its few rows are not worth the wait for a snapshot.
+    // Its writers are paced, so they need less of a margin.
     most = PercentOf(limit, kSteadyCompactionCeilingPercent);
     return std::max(most - std::min(most, Committed()), TableBytes());
   }
@@ -146,6 +184,13 @@ uint64_t DiskBudget::Scale() const { return std::max({limit, usage.tier, kLeastS
 
 uint64_t DiskBudget::TableBytes() const {
   return std::min(Scale() / kTablesPerLimit, kLargestTableBytes);
+}
+
+// Each range has a few small tables, so a small store has only half as many ranges.
+uint64_t DiskBudget::RangeBytes() const {
+  constexpr uint64_t kRangesPerLimit = 32;
+  const uint64_t usual = std::min(Scale(), 4 * usage.tier) / kRangesPerLimit;
+  return std::max({usual, std::min(2 * usual, kLargestTableBytes), 2 * TableBytes()});
 }
 
 // Near the limit a compaction starts when half of the room that the last one left is used.
@@ -179,7 +224,7 @@ bool DiskBudget::SnapshotDue(bool compacting) const {
 }
 
 double DiskBudget::ShareToDrop(uint64_t live_bytes) const {
-  if (!drops || live_bytes <= PercentOf(Room(), kDropAbovePercent)) return 0;
+  if (!drops || live_bytes <= LeastLiveBytes()) return 0;
   const uint64_t excess = live_bytes - PercentOf(Room(), kDropDownToPercent);
   HF_CHECK(excess <= live_bytes);
   const double share = static_cast<double>(excess) / static_cast<double>(live_bytes);
@@ -213,12 +258,20 @@ DiskAdmission DiskBudget::Admission() const {
   const bool over = Used() > (may_exceed ? PercentOf(limit, kDroppingSlowedPercent) : limit);
   if (!RoomIsComing())
     return over || SnapshotLacksRoom() ? DiskAdmission::kRefused : DiskAdmission::kOpen;
-  const uint64_t most = CleansSteadily() ? PercentOf(limit, kSteadyHeldPercent) : Ceiling();
-  if (Committed() > most || (over && !may_exceed)) return DiskAdmission::kHeld;
+  // A table from a time without this limit makes a job that fits into no room. The writers of a
+  // cache go on at the lowest pace then, instead of waiting for its end.
+  const uint64_t without_jobs =
+      std::max(usage.total - std::min(usage.total, usage.compacting), usage.tier + usage.outside);
+  const bool is_full = CleansSteadily()
+                           ? without_jobs + usage.pending > PercentOf(limit, kSteadyHeldPercent)
+                           : Committed() > Ceiling();
+  if (is_full || (over && !may_exceed)) return DiskAdmission::kHeld;
   const bool nears_ceiling =
       CleansSteadily() && Committed() > PercentOf(limit, kSteadySlowedPercent);
-  return over || nears_ceiling || CompactionLags(*this) ? DiskAdmission::kSlowed
-                                                        : DiskAdmission::kOpen;
+  const bool steps_lag = evicts_in_steps && usage.tier > PercentOf(limit, kSteadySlowedTierPercent);
+  return over || nears_ceiling || steps_lag || PaceByBacklog() || CompactionLags(*this)
+             ? DiskAdmission::kSlowed
+             : DiskAdmission::kOpen;
 }
 
 DiskBudget DiskBudgets::Smaller() const {

@@ -2,14 +2,15 @@
 // snapshot, how much data to delete, and when writers have to wait or are refused. The limit is
 // `max-disk`, or it follows from the size of the volume (volume_budget.h).
 //
-// Room is made ahead of the limit. With drop-coldest the live data varies between three and four
-// fifths of it, or stays at about 85% if the cache evicts in steps. The rest is for the log, for
-// the output of compactions, and for tables that only the last checkpoint still links.
+// Room is made ahead of the limit. With drop-coldest the live data stays at about 85% of it if the
+// cache evicts in steps, and otherwise varies between three and four fifths. The rest is for the
+// log, for the output of compactions, and for tables that only the last checkpoint still links.
 //
 // It is a plain value, and nothing here can fail.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 namespace holdfast {
 
@@ -22,6 +23,8 @@ struct DiskUsage {
   uint64_t unmerged = 0;         // the part of `tier` above its bottom level
   uint64_t pieces = 0;           // the part of `tier` in piece tables
   uint64_t unmerged_pieces = 0;  // the part of `unmerged` in piece tables
+  uint64_t large_keys = 0;       // the part of `tier` in pages and in strings above 1 MiB
+  uint64_t newest = 0;           // the largest level 0 of any column family
   uint64_t outside = 0;          // the log, and files that only checkpoints have
 
   uint64_t pending = 0;        // The next snapshot or log rewrite writes about so much.
@@ -66,6 +69,7 @@ struct DiskBudget {
   uint64_t spare = 0;
   bool follows_volume = false;  // The limit is VolumeBudget::CacheLimit instead of `max-disk`.
   bool has_tier = true;
+  bool evicts_in_steps = false;  // Steps make the room, and not rounds.
 
   // What is compared with the limit. On a volume it includes what the next snapshot adds.
   uint64_t Used() const;
@@ -77,14 +81,18 @@ struct DiskBudget {
   bool HasRelaxedSince(const DiskBudget& earlier) const {
     return !drops || limit - limit / 8 > earlier.limit;
   }
-  // Returns true for a cache whose tier is mostly piece tables. Its rounds rewrite little.
+  // Returns true for a cache that frees space all the time, because it evicts in steps, or because
+  // its tier is mostly piece tables, of which its rounds rewrite little.
   bool CleansSteadily() const;
-  // Returns true if such a cache is full, and can evict in steps. The live data takes `live_bytes`
-  // in the tier, and the tables of separate strings take `string_bytes`.
-  bool SuitsSteps(uint64_t live_bytes, uint64_t string_bytes) const;
+  // Returns true if steps can make the room of a cache whose live data takes so much in the tier.
+  bool SuitsSteps(uint64_t live_bytes) const;
   bool StepDue() const;
-  // The part of the tier that steps do not clean needs a round.
-  bool RowsNeedCompaction() const;
+  // A cache keeps all keys up to the first of these sizes. Beyond the second, it needs a round.
+  uint64_t LeastLiveBytes() const;
+  uint64_t MostSteppedBytes() const;
+  // Returns true if a compaction of a whole level may not fit, or soon will not. The answer depends
+  // on the previous one, so that it seldom changes.
+  bool NeedsSmallJobs(bool did_before) const;
   bool CompactionDue() const;
   // `compacting`: the live tier has temporary files, which no snapshot removes.
   bool SnapshotDue(bool compacting) const;
@@ -97,14 +105,15 @@ struct DiskBudget {
   uint64_t Allowance() const;
   // So many bytes may one step of a compaction write now without going far beyond `max-disk`.
   uint64_t RoomForCompaction() const;
-  // The size of the tier's tables, and the amount that one step of a compaction rewrites.
+  // The size of the tier's tables, and the amount that one job of a compaction rewrites.
   uint64_t TableBytes() const;
-  uint64_t PieceBytes() const { return 2 * TableBytes(); }
+  uint64_t RangeBytes() const;
 
  private:
   bool RoomIsComing() const;
   bool SnapshotLacksRoom() const;
   bool FarBelowLimit() const;
+  std::optional<uint64_t> PaceByBacklog() const;
   uint64_t Scale() const;
   uint64_t Committed() const;
   uint64_t Ceiling() const;

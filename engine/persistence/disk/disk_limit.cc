@@ -18,7 +18,6 @@
 #include "engine/persistence/disk/volume_budget.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
-#include "snapshot/rocks/eviction_step.h"
 
 namespace holdfast {
 namespace {
@@ -129,6 +128,7 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
       .has_tier = tier_ != nullptr};
   DiskBudgets budgets{.configured = budget, .volume = budget};
   budgets.configured.limit = Limit();
+  budgets.configured.evicts_in_steps = budget.drops && reclaim_->evicts_in_steps();
   if (tier_ == nullptr) budgets.configured.usage.pending = 0;
   if (!volume.Tight() || core_.loading()) return budgets;
   budgets.volume.limit = volume.Limit();
@@ -218,7 +218,7 @@ void DiskLimit::NoteSnapshot() {
   if (tier_ == nullptr) return;
   // It also releases the tables that steps have replaced meanwhile. If those counted as kept, a
   // burst of writes would shrink the cache.
-  released += snapshot::EvictionStep::ReplacedBytesOf(tier_->live_tier());
+  released += tier_->live_tier().ReplacedBytes();
   const MutexLock lock(mutex_);
   std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
   outside_after_snapshots_.front() = outside - std::min(outside, released);
@@ -237,6 +237,7 @@ void DiskLimit::Look() {
   const DiskBudgets budgets = Budgets();
   const bool needs_threads = budgets.volume.limit != 0 || (budgets.Any() && tier_ != nullptr);
   is_watched_ = !core_.loading() && needs_threads && StartThreads();
+  if (!is_watched_ && !core_.loading() && tier_ != nullptr) tier_->live_tier().SetRangeBytes(0);
   Follow();
   Announce();
 }

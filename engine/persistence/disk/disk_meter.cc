@@ -18,7 +18,6 @@
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
-#include "snapshot/rocks/piecewise_compaction.h"
 
 namespace holdfast {
 namespace {
@@ -114,16 +113,15 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
     usage.outside = std::min(usage.outside, stats.current_bytes);
     return usage;
   }
-  snapshot::LiveTier& tier = directory_.tier()->live_tier();
-  const snapshot::LiveTierLayout layout = tier.Layout();
-  const snapshot::PiecewiseCompaction::Tables tables =
-      snapshot::PiecewiseCompaction::TablesOf(tier);
+  const snapshot::LiveTierLayout layout = directory_.tier()->live_tier().Layout();
   usage.tier = layout.bytes;
   usage.unmerged = layout.unmerged_bytes;
   usage.pieces = layout.piece_bytes;
   usage.unmerged_pieces = layout.unmerged_piece_bytes;
-  usage.compacting = tables.compacting_bytes;
-  usage.largest_table = tables.largest_bytes;
+  usage.large_keys = layout.piece_bytes - layout.string_bytes + layout.long_value_bytes;
+  usage.newest = layout.newest_bytes;
+  usage.compacting = layout.compacting_bytes;
+  usage.largest_table = layout.largest_table_bytes;
   return usage;
 }
 

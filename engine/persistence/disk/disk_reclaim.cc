@@ -70,6 +70,7 @@ bool DiskReclaim::Start(bool is_watched) {
   if (thread_.joinable()) return true;
   works_.store(is_watched);
   if (is_watched && !StartThread(thread_, [this] { Loop(); })) works_.store(false);
+  has_thread_.store(thread_.joinable());
   return thread_.joinable();
 }
 
@@ -91,6 +92,11 @@ void DiskReclaim::Follow(const DiskBudgets& budgets) {
     // A round sets the size itself, and needs one even if there is no limit.
     if (tier_ != nullptr && !compacting)
       tier_->live_tier().SetTableBytes(budgets.Any() ? budgets.Smaller().TableBytes() : 0);
+  }
+  if (tier_ != nullptr && has_thread_.load()) {
+    const DiskBudget smaller = budgets.Smaller();
+    needs_small_jobs_ = smaller.NeedsSmallJobs(needs_small_jobs_);
+    tier_->live_tier().SetRangeBytes(needs_small_jobs_ ? smaller.RangeBytes() : 0);
   }
   if (!budgets.Any()) return;
   changed_.NotifyAll();
@@ -164,11 +170,18 @@ void DiskReclaim::Loop() {
       requests = requests_;
       requested_ = requests_ > requests_served_;
     }
-    const Round round = requested_ ? Round::kThorough
-                                   : DueRound(limit_.Budgets(), reclaimer ? &*reclaimer : nullptr);
-    steps_.store(round == Round::kStep);
-    if (round == Round::kStep && reclaimer) RunStep(*reclaimer);
-    if (round == Round::kNone || round == Round::kStep) continue;
+    Round round = requested_ ? Round::kThorough
+                             : DueRound(limit_.Budgets(), reclaimer ? &*reclaimer : nullptr);
+    if (round == Round::kNone && reclaimer) {
+      if (evicts_in_steps()) reclaimer->ForgetLiveBytes();
+      if (reclaimer->NeedsUpkeep()) round = Round::kUpkeep;
+    }
+    steps_.store(round == Round::kStep || round == Round::kUpkeep);
+    if (round == Round::kNone) continue;
+    if (steps_.load() && reclaimer) {
+      RunWithoutLoan(round, *reclaimer);
+      continue;
+    }
     const Steady::time_point started = Steady::now();
     Status outcome = reclaimer ? RunRound(round, *reclaimer) : Snapshot();
     // Other work may have taken the room of a step, and the next round begins with what this one
@@ -210,8 +223,10 @@ bool DiskReclaim::DiskHasOtherErrors() const {
 // pause between them, and an unchanged store is not compacted again.
 DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
                                          const TierReclaimer* reclaimer) {
-  if (!budgets.Any() || DiskHasOtherErrors()) return Round::kNone;
   const DiskBudget& configured = budgets.configured;
+  evicts_in_steps_.store(reclaimer != nullptr && configured.limit != 0 &&
+                         VolumeAllowsSteps(budgets.volume) && reclaimer->EvictsInSteps(configured));
+  if (!budgets.Any() || DiskHasOtherErrors()) return Round::kNone;
   const VolumeBudget volume{budgets.volume.usage};
   const bool tight = budgets.volume.limit != 0;
   const Steady::time_point now = Steady::now();
@@ -220,9 +235,7 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
     const bool writers_wait = works() && budgets.volume.Used() > budgets.volume.limit;
     return due && (writers_wait || now >= next_attempt_) ? Round::kThorough : Round::kNone;
   }
-  if (VolumeAllowsSteps(budgets.volume) && configured.limit != 0 &&
-      !configured.RowsNeedCompaction() && reclaimer->EvictsInSteps(configured))
-    return configured.StepDue() ? Round::kStep : Round::kNone;
+  if (evicts_in_steps()) return configured.StepDue() ? Round::kStep : Round::kNone;
   const Round round = IsStuck(budgets.volume) ? Round::kThorough : Round::kRoutine;
   const bool promising = (tight && budgets.volume.CompactionDue()) ||
                          (configured.limit != 0 && configured.CompactionDue()) ||
@@ -260,13 +273,13 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   const bool thorough = round == Round::kThorough;
   if (thorough && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
   const Result<bool> dropped_enough =
-      reclaimer.Round({.piece_bytes = sizes.PieceBytes(),
+      reclaimer.Round({.cleaner = {.range_bytes = sizes.RangeBytes(),
+                                   .room = [this](uint64_t wanted) { return PrepareStep(wanted); },
+                                   .after_job = [this] { return AwaitSnapshots(); }},
                        .sweeps_hints = thorough,
                        .allows_steps = VolumeAllowsSteps(limit_.Budgets().volume),
                        .budget = [this] { return limit_.Budgets().Smaller(); },
-                       .go_on = [this] { return GoOn(); },
-                       .between = [this] { return AwaitSnapshots(); },
-                       .room = [this](uint64_t wanted) { return PrepareStep(wanted); }});
+                       .go_on = [this] { return GoOn(); }});
   can_drop_.store(dropped_enough.value_or(can_drop()));
   Status outcome = dropped_enough ? Status() : std::unexpected(dropped_enough.error());
   if (outcome && thorough) outcome = Snapshot();
@@ -281,15 +294,24 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
 
 // After a failure, rounds take over and report what is wrong. A step often seems due only because
 // the last measurement is older than the previous step.
-void DiskReclaim::RunStep(TierReclaimer& reclaimer) {
+void DiskReclaim::RunWithoutLoan(Round round, TierReclaimer& reclaimer) {
   limit_.meter().Measure();
-  const DiskBudget budget = limit_.Budgets().configured;
-  if (budget.limit == 0 || !budget.drops || !budget.StepDue()) return;
-  reclaimer.Step(budget, [&]() -> Status {
-    if (!limit_.Budgets().Smaller().HasRelaxedSince(budget)) return GoOn();
-    return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
-  });
+  const DiskBudgets budgets = limit_.Budgets();
+  const DiskBudget& budget = budgets.configured;
+  const snapshot::RangeCleaner::Hooks cleaner{
+      .range_bytes = budgets.Smaller().RangeBytes(),
+      .room = [this](uint64_t wanted) { return MakeRoomWithoutLoan(wanted); }};
+  bool ends_pass = false;
+  if (round == Round::kStep && budget.limit != 0 && budget.drops && budget.StepDue()) {
+    ends_pass = reclaimer.Step(budget, cleaner, [&]() -> Status {
+      const DiskBudget now = limit_.Budgets().configured;
+      if (now.limit != 0 && !now.HasRelaxedSince(budget)) return GoOn();
+      return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
+    });
+  }
+  reclaimer.KeepUp(cleaner);
   const MutexLock lock(mutex_);
+  if (ends_pass) ++rounds_;
   may_be_due_ = true;
 }
 
@@ -357,6 +379,23 @@ Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
     return std::unexpected(std::move(released).error());
   limit_.meter().Measure();
   return RoomForStep(limit_.Budgets());
+}
+
+// The space beyond the limit of the volume belongs to the log and to the rounds.
+Result<uint64_t> DiskReclaim::MakeRoomWithoutLoan(uint64_t wanted_bytes) {
+  const auto room_on_volume = [this] {
+    const DiskBudget volume = limit_.Budgets().volume;
+    const uint64_t taken = volume.usage.total + volume.usage.pending + volume.usage.compacting;
+    return volume.limit == 0 ? UINT64_MAX : volume.limit - std::min(volume.limit, taken);
+  };
+  const auto room = [&] { return std::min(room_on_volume(), RoomForStep(limit_.Budgets())); };
+  HF_TRY_STATUS(GoOn());
+  limit_.meter().Measure();
+  const DiskBudget sizes = limit_.Budgets().Smaller();
+  if (room() < wanted_bytes && sizes.usage.outside > sizes.kept + sizes.TableBytes())
+    HF_TRY_STATUS(Snapshot());
+  if (room_on_volume() >= wanted_bytes) return room();
+  return MakeError(ErrorCode::kNoSpace, "the volume is too full");
 }
 
 // A step that does not fit into its room is too rare to plan for. The round then fails, and the

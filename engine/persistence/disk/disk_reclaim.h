@@ -1,6 +1,7 @@
 // Frees disk space when a DiskBudget or COMPACT asks for it. Its thread runs one round at a time. A
 // round borrows the reserve, runs the TierReclaimer, and takes the snapshots that release the log
-// and the replaced tables. Without a cold tier, a round is a rewrite of the log.
+// and the replaced tables. Without a cold tier, a round is a rewrite of the log. Between the
+// rounds, the thread runs the steps of a full cache, and the merges that replace RocksDB's own.
 //
 // The DiskLimit owns it, and calls Join before the store serves. Any thread may call the other
 // methods. A failed round is logged and repeated later.
@@ -41,7 +42,8 @@ class DiskReclaim {
   bool Start(bool is_watched);
   void Stop() HF_EXCLUDES(mutex_);
 
-  // Requests a snapshot if one is due, and has the thread check whether a round is.
+  // Requests a snapshot if one is due, and has the thread check whether a round is. Only one
+  // thread calls it.
   void Follow(const DiskBudgets& budgets) HF_EXCLUDES(mutex_);
   void NoteSnapshot() { snapshots_.fetch_add(1); }
   // Waits for a round that begins after this call. The caller holds no lock.
@@ -50,6 +52,7 @@ class DiskReclaim {
   // Whether the last round succeeded, and whether it found enough cold keys to drop.
   bool works() const { return works_.load(); }
   bool can_drop() const { return can_drop_.load(); }
+  bool evicts_in_steps() const { return evicts_in_steps_.load(); }
   // Whether snapshots or evictions fail for another reason than a lack of space.
   bool DiskHasOtherErrors() const;
   void FillFigures(commands::LogFigures& figures) const HF_EXCLUDES(mutex_);
@@ -58,7 +61,9 @@ class DiskReclaim {
   using Steady = std::chrono::steady_clock;
   enum class Round : uint8_t {
     kNone,
-    kStep,  // It is one step of a cache's eviction, and needs no loan of the reserve.
+    // These two need no loan of the reserve.
+    kUpkeep,  // It merges new tables.
+    kStep,    // It is one step of a cache's eviction.
     kRoutine,
     kThorough,  // It also takes snapshots before and after the compaction.
   };
@@ -82,11 +87,12 @@ class DiskReclaim {
   void PauseAfterLackOfRoom();
   Round DueRound(const DiskBudgets& budgets, const TierReclaimer* reclaimer);
   Status RunRound(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
-  void RunStep(TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
+  void RunWithoutLoan(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
   void NoteOutcome(const Status& outcome, Steady::time_point started);
   Status Snapshot();
   Status ReleaseCheckpoints(uint64_t wanted_bytes);
   Result<uint64_t> MakeRoom(uint64_t wanted_bytes);
+  Result<uint64_t> MakeRoomWithoutLoan(uint64_t wanted_bytes);
   Result<uint64_t> PrepareStep(uint64_t wanted_bytes);
   Status AwaitSnapshots();
   bool RequestSnapshot() HF_EXCLUDES(mutex_);
@@ -101,8 +107,12 @@ class DiskReclaim {
   std::atomic<bool> stop_{false};  // It is written under the mutex.
   std::atomic<bool> works_{true};
   std::atomic<bool> can_drop_{true};
-  std::atomic<bool> steps_{false};  // The thread has last found a step due.
+  std::atomic<bool> has_thread_{false};
+  std::atomic<bool> evicts_in_steps_{false};
+  std::atomic<bool> steps_{false};  // The thread has last found a step or the upkeep due.
   std::atomic<uint64_t> snapshots_{0};
+
+  bool needs_small_jobs_ = true;  // Only Follow uses it. The tier may have been opened so.
 
   // These belong to the thread.
   Steady::time_point next_attempt_;
@@ -114,7 +124,7 @@ class DiskReclaim {
   CondVar changed_;
   bool may_be_due_ HF_GUARDED_BY(mutex_) = false;
   std::optional<Beginning> running_ HF_GUARDED_BY(mutex_);
-  uint64_t rounds_ HF_GUARDED_BY(mutex_) = 0;  // So many have succeeded.
+  uint64_t rounds_ HF_GUARDED_BY(mutex_) = 0;  // It counts successful rounds, and passes of steps.
   uint64_t requests_ HF_GUARDED_BY(mutex_) = 0;
   uint64_t requests_served_ HF_GUARDED_BY(mutex_) = 0;
   Status outcome_of_request_ HF_GUARDED_BY(mutex_);

@@ -1,7 +1,7 @@
 #include "engine/persistence/disk/steady_evictor.h"
 
 #include <algorithm>
-#include <span>
+#include <cmath>
 #include <utility>
 
 #include "engine/core/core.h"
@@ -12,9 +12,11 @@
 namespace holdfast {
 namespace {
 
-// This share of the cold strings lies below the threshold. With a lower one, more of a table is
-// copied, and with a higher one, more useful keys are deleted.
-constexpr double kShareBelowThreshold = 0.4;
+// This share of the cold data lies below the threshold. With a lower one, more of a table is
+// copied, and with a higher one, more useful keys are deleted. A range of rows is rewritten after
+// a whole pass, whatever that frees, and by then about 45% of it is below the lower threshold.
+constexpr double kShareOfRowsBelowThreshold = 0.3;
+constexpr double kShareOfStringsBelowThreshold = 0.4;
 // Among keys of equal worth, those in the oldest tables are the best to delete.
 constexpr double kWeightOfOldTies = 2;
 // A step that would free a smaller part of its tables leaves them alone.
@@ -23,112 +25,101 @@ constexpr uint64_t kMostFreedPartOfCache = 16;
 // The steps give way to a round when they have freed less than this part of most tables.
 constexpr uint64_t kLeastFreedPartOfPass = 6;
 
-// The threshold is taken from so many strings, unless so many keys have to be listed to find them.
-// It stays as it is until the samples have the least number.
-constexpr uint64_t kSampledStrings = 128;
-constexpr uint64_t kMostSampledKeys = 4096;
-constexpr uint64_t kLeastSampledStrings = 32;
-constexpr size_t kMostPendingKeys = 1024;
+double ShareBelowThreshold(const snapshot::LiveTierLayout& layout) {
+  return std::lerp(
+      kShareOfRowsBelowThreshold, kShareOfStringsBelowThreshold,
+      static_cast<double>(layout.string_bytes) / static_cast<double>(layout.bytes + 1));
+}
 
 }  // namespace
 
-SteadyEvictor::SteadyEvictor(Execution& execution)
+SteadyEvictor::SteadyEvictor(Execution& execution, snapshot::RangeCleaner& cleaner)
     : execution_(execution),
+      tier_(execution.cold_tier()->live_tier()),
       random_(execution.core().random().NextRandom()),
-      next_shard_(random_.Below(execution.core().keyspace().shards().size())),
-      due_shards_(1) {}
+      rows_(execution.core().keyspace(), tier_, cleaner, random_) {}
 
-Result<SteadyEvictor::Outcome> SteadyEvictor::Step(uint64_t live_bytes, const Hooks& hooks) {
-  ColdTier& tier = *execution_.cold_tier();
-  snapshot::EvictionStep step(tier.live_tier());
-  Outcome outcome;
-  if (HF_TRY(step.CleanWithoutDeleting())) return outcome;
+// Rows and strings make their passes at the same pace, so each key faces the threshold equally
+// often.
+Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const StepHooks& hooks) {
+  constexpr uint64_t kToleratedPartInSpillLog = 128;
+  if (HF_TRY(snapshot::EvictionStep(tier_).CleanWithoutDeleting())) return Outcome();
   DiskCandidates candidates(execution_);
-  if (!candidates.Begin(live_bytes)) return Outcome{.works = false};
-  HF_TRY_STATUS(ListShards(candidates, step, hooks, outcome));
-
-  const snapshot::EvictionStep::Tables tables = step.TakeOldest();
-  if (tables.bytes == 0) return Outcome{.works = false};
-  const uint64_t all_bytes =
-      std::max(snapshot::EvictionStep::StringBytesOf(tier.live_tier()), tables.bytes);
-  due_shards_ += static_cast<double>(execution_.core().keyspace().shards().size() * tables.bytes) /
-                 static_cast<double>(all_bytes);
-  HF_TRY_STATUS(hooks.go_on());
-  const std::vector<uint64_t> deleted_ids = DeleteStrings(tables, live_bytes, candidates);
-  outcome.deleted_keys += deleted_ids.size();
-
-  if (outcome.deleted_keys > 0) HF_TRY_STATUS(hooks.land_deletions());
-  const auto is_referenced = [&tier](uint64_t value_id) { return tier.IsReferenced(value_id); };
-  HF_TRY_STATUS(snapshot::AfterSnapshot(
-      [&] { return step.FreeStrings(deleted_ids, is_referenced); }, hooks.go_on));
-  outcome.freed_bytes = HF_TRY(step.Rewrite());
-  fruitless_bytes_ += tables.bytes;
-  fruitless_bytes_ -= std::min(fruitless_bytes_, kLeastFreedPartOfPass * outcome.freed_bytes);
-  outcome.works = !candidates.has_given_up() && fruitless_bytes_ < all_bytes - all_bytes / 8;
-  if (!outcome.works) fruitless_bytes_ = 0;
-  return outcome;
+  if (!candidates.Begin(bounds.room_bytes)) return Outcome{.works = false};
+  // The rows of the spill log are not compressed, and would seem too large.
+  if (const auto before = tier_.Layout();
+      before.spill_bytes > before.bytes / kToleratedPartInSpillLog)
+    HF_TRY_STATUS(tier_.Flush());
+  CacheSample sample(execution_.core().keyspace(), tier_, random_);
+  HF_TRY_STATUS(sample.Take(candidates, hooks.go_on));
+  if (!sample.has_candidates()) return Outcome{.works = false};
+  const snapshot::LiveTierLayout layout = tier_.Layout();
+  const uint64_t live_bytes = EstimateLiveBytes(sample.LiveBytes(layout), layout.bytes);
+  Context context{candidates, std::nullopt, bounds.room_bytes, hooks, {.live_bytes = live_bytes}};
+  if (live_bytes > bounds.most_bytes) return context.outcome;
+  if (live_bytes > bounds.least_bytes)
+    context.threshold.emplace(sample.ThresholdFor(ShareBelowThreshold(layout)));
+  if (layout.string_bytes == 0 || due_share_of_rows_ > 0) HF_TRY_STATUS(CleanRows(context));
+  if (layout.string_bytes == 0) {
+    due_share_of_rows_ = 0;
+  } else if (due_share_of_rows_ <= 0) {
+    snapshot::EvictionStep step(tier_);
+    HF_TRY_STATUS(CleanStrings(step, context));
+  }
+  if (candidates.has_given_up()) context.outcome.works = false;
+  return context.outcome;
 }
 
-// Only the strings decide the threshold. A large collection would dominate so small a sample, and
-// would then always be at the threshold, however much it is used. The other keys face it once in a
-// pass, as the strings do, so none is deleted in the shards that only enlarge the sample.
-Status SteadyEvictor::ListShards(DiskCandidates& candidates, snapshot::EvictionStep& step,
-                                 const Hooks& hooks, Outcome& outcome) {
-  if (due_shards_ < 1) return {};
-  bool is_due = true;
-  Keys pending;
-  const auto take = [&](DiskCandidates::Key key) {
-    ++outcome.listed_keys;
-    outcome.listed_bytes += key.bytes;
-    if (!key.worth) return;
-    if (key.string_id != 0 && step.IsSeparateString(key.string_id)) {
-      sample_.Add(*key.worth, key.bytes);
-      ++sampled_strings_;
-    } else if (is_due) {
-      pending.push_back(std::move(key));
-    }
-  };
-  const auto go_on = [&](size_t) -> Result<bool> {
-    HF_TRY_STATUS(hooks.go_on());
-    if (pending.size() < kMostPendingKeys) return true;
-    outcome.deleted_keys += DeleteOthers(std::exchange(pending, {}), candidates, step);
-    // A deleted key takes memory until its deletion has landed.
-    HF_TRY_STATUS(hooks.land_deletions());
-    return !candidates.has_given_up();
-  };
-  const std::span<keyspace::Shard> shards = execution_.core().keyspace().shards();
-  const size_t first = next_shard_;
-  size_t listed = 0;
-  for (; listed < shards.size(); ++listed) {
-    is_due = due_shards_ >= 1;
-    if (!is_due && (sampled_strings_ >= kSampledStrings || outcome.listed_keys >= kMostSampledKeys))
-      break;
-    HF_TRY_STATUS(
-        candidates.List(shards[(first + listed) % shards.size()], {.take = take, .go_on = go_on}));
-    if (!is_due) continue;
-    next_shard_ = (next_shard_ + 1) % shards.size();
-    --due_shards_;
+// One sample can be too high by chance, and the average lags behind deletions. Neither may cost
+// keys, so the lower one counts.
+uint64_t SteadyEvictor::EstimateLiveBytes(uint64_t sampled_bytes, uint64_t tier_bytes) {
+  constexpr double kWeightOfSample = 0.25;
+  const double share = static_cast<double>(sampled_bytes) / static_cast<double>(tier_bytes + 1);
+  live_share_ = std::lerp(live_share_.value_or(share), share, kWeightOfSample);
+  return static_cast<uint64_t>(std::min(share, *live_share_) * static_cast<double>(tier_bytes));
+}
+
+Status SteadyEvictor::CleanRows(Context& context) {
+  const RowEvictor::Outcome rows =
+      HF_TRY(rows_.Step(context.candidates, context.threshold, context.hooks));
+  due_share_of_rows_ -= rows.taken_share;
+  context.outcome.ends_pass = rows.ends_pass;
+  context.outcome.deleted_keys += rows.deleted_keys;
+  NoteYield(rows.taken_bytes, rows.freed_bytes, context.outcome);
+  return {};
+}
+
+Status SteadyEvictor::CleanStrings(snapshot::EvictionStep& step, Context& context) {
+  const snapshot::EvictionStep::Tables tables = step.TakeOldest();
+  if (tables.bytes == 0) {
+    context.outcome.works = false;
+    return {};
   }
-  if (sampled_strings_ >= (listed < shards.size() ? kLeastSampledStrings : 1)) {
-    threshold_ = sample_.ThresholdFor(kShareBelowThreshold * static_cast<double>(sample_.bytes()));
-    sample_ = {};
-    sampled_strings_ = 0;
-  }
-  outcome.deleted_keys += DeleteOthers(pending, candidates, step);
+  due_share_of_rows_ += static_cast<double>(tables.bytes) /
+                        static_cast<double>(std::max(tier_.Layout().string_bytes, tables.bytes));
+  HF_TRY_STATUS(context.hooks.go_on());
+  const std::vector<uint64_t> deleted_ids = DeleteStrings(tables, context);
+  context.outcome.deleted_keys += deleted_ids.size();
+  if (!deleted_ids.empty()) HF_TRY_STATUS(context.hooks.land_deletions());
+  ColdTier& tier = *execution_.cold_tier();
+  const auto is_referenced = [&tier](uint64_t value_id) { return tier.IsReferenced(value_id); };
+  HF_TRY_STATUS(snapshot::AfterSnapshot(
+      [&] { return step.FreeStrings(deleted_ids, is_referenced); }, context.hooks.go_on));
+  NoteYield(tables.bytes, HF_TRY(step.Rewrite()), context.outcome);
   return {};
 }
 
 // Returns the ids of the strings whose keys it has deleted, in ascending order.
 std::vector<uint64_t> SteadyEvictor::DeleteStrings(const snapshot::EvictionStep::Tables& tables,
-                                                   uint64_t live_bytes,
-                                                   DiskCandidates& candidates) {
-  Keys victims;
+                                                   Context& context) {
+  if (!context.threshold) return {};
+  std::vector<DiskCandidates::Key> victims;
   uint64_t freeable_bytes = tables.dead_bytes;
   for (const snapshot::EvictionStep::Key& stored : tables.keys) {
     DiskCandidates::Key key{stored.space, stored.name, stored.expiry_ms, stored.bytes,
                             stored.value_id};
-    candidates.Rank(key);
-    if (!IsBelowThreshold(key, kWeightOfOldTies)) continue;
+    context.candidates.Rank(key);
+    if (!context.threshold->Chooses(key, kWeightOfOldTies)) continue;
     freeable_bytes += stored.bytes;
     victims.push_back(std::move(key));
   }
@@ -136,38 +127,31 @@ std::vector<uint64_t> SteadyEvictor::DeleteStrings(const snapshot::EvictionStep:
   const uint64_t least_bytes = tables.bytes / kLeastFreedPartOfTables;
   if (freeable_bytes < least_bytes || tables.dead_bytes > tables.bytes / 2) return {};
   // A table that was written under a higher limit may hold most of the cache.
-  const uint64_t most_bytes = std::max(least_bytes, live_bytes / kMostFreedPartOfCache);
+  const uint64_t most_bytes = std::max(least_bytes, context.room_bytes / kMostFreedPartOfCache);
   if (freeable_bytes > most_bytes)
     std::ranges::stable_sort(victims, {}, &DiskCandidates::Key::worth);
   std::vector<uint64_t> deleted_ids;
   uint64_t freed_bytes = tables.dead_bytes;
   for (const DiskCandidates::Key& key : victims) {
     if (freed_bytes >= most_bytes) break;
-    if (!candidates.Delete(key)) continue;
+    if (!context.candidates.Delete(key)) continue;
     deleted_ids.push_back(key.string_id);
     freed_bytes += key.bytes;
   }
-  candidates.EndDeletions();
+  context.candidates.EndDeletions();
   std::ranges::sort(deleted_ids);
   return deleted_ids;
 }
 
-uint64_t SteadyEvictor::DeleteOthers(const Keys& keys, DiskCandidates& candidates,
-                                     snapshot::EvictionStep& step) {
-  uint64_t deleted = 0;
-  for (const DiskCandidates::Key& key : keys) {
-    if (!IsBelowThreshold(key, 1) || !candidates.Delete(key)) continue;
-    ++deleted;
-    if (key.string_id == 0 && key.bytes <= snapshot::kInlineBytes) step.NoteDeletedRow();
-  }
-  candidates.EndDeletions();
-  return deleted;
-}
-
-bool SteadyEvictor::IsBelowThreshold(const DiskCandidates::Key& key, double weight_of_ties) {
-  constexpr uint64_t kResolution = 1024;
-  return key.worth && static_cast<double>(random_.Below(kResolution)) <
-                          threshold_.ShareOf(*key.worth) * weight_of_ties * kResolution;
+void SteadyEvictor::NoteYield(uint64_t taken_bytes, uint64_t freed_bytes, Outcome& outcome) {
+  outcome.freed_bytes += freed_bytes;
+  fruitless_bytes_ += taken_bytes;
+  fruitless_bytes_ -= std::min(fruitless_bytes_, kLeastFreedPartOfPass * freed_bytes);
+  const snapshot::LiveTierLayout layout = tier_.Layout();
+  const uint64_t all_bytes = layout.string_bytes + layout.row_bytes;
+  if (fruitless_bytes_ < all_bytes - all_bytes / 8) return;
+  outcome.works = false;
+  fruitless_bytes_ = 0;
 }
 
 }  // namespace holdfast

@@ -1,20 +1,18 @@
-// Evicts keys from a full cache that consists mostly of separate strings, in small steps that each
-// free their space at once. A step takes the oldest tables, deletes the keys in them whose worth is
-// below a threshold, and rewrites the tables with the rest (snapshot/rocks/eviction_step.h).
-//
-// The threshold comes from a few shards, which the steps list in rotation. All other keys of these
-// shards are deleted by the same threshold. resources.md, "Evicting in steps", has the rules.
+// Frees space in a full cache, in small steps. A step samples the keys to find a threshold of
+// worth. It then takes the oldest tables of separate strings (snapshot/rocks/eviction_step.h) or
+// a few ranges of rows (row_evictor.h), deletes the keys in them that lie below the threshold,
+// and rewrites the tables with the rest. resources.md, "Evicting in steps", has the rules.
 //
 // One thread uses it, and holds no lock. After an error the step can be repeated.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <optional>
 #include <vector>
 
 #include "engine/execution/memory/disk_candidates.h"
-#include "eviction/worth_histogram.h"
+#include "engine/persistence/disk/cache_sample.h"
+#include "engine/persistence/disk/row_evictor.h"
 #include "holdfast/random.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/eviction_step.h"
@@ -23,43 +21,50 @@ namespace holdfast {
 
 class SteadyEvictor {
  public:
-  struct Hooks {
-    std::function<Status()> go_on;           // It is called often, and an error ends the step.
-    std::function<Status()> land_deletions;  // It returns when the tier has all deletions.
+  // These are sizes of the live data.
+  struct Bounds {
+    uint64_t room_bytes = 0;   // The tier may take about so much.
+    uint64_t least_bytes = 0;  // Up to this size, a step deletes no key.
+    uint64_t most_bytes = 0;   // Above this size, a step does nothing.
   };
   struct Outcome {
     // This is false if no key may be deleted, or if a pass over the tables has freed little.
     bool works = true;
+    bool ends_pass = false;  // All rows have now been taken once.
     uint64_t deleted_keys = 0;
     uint64_t freed_bytes = 0;
-    // The listed shards had so many keys, which take so much on disk.
-    uint64_t listed_keys = 0;
-    uint64_t listed_bytes = 0;
+    std::optional<uint64_t> live_bytes = std::nullopt;  // This was the estimate before the step.
   };
 
-  explicit SteadyEvictor(Execution& execution);
+  SteadyEvictor(Execution& execution, snapshot::RangeCleaner& cleaner);
 
-  // The data takes about `live_bytes` on disk.
-  Result<Outcome> Step(uint64_t live_bytes, const Hooks& hooks);
+  Result<Outcome> Step(const Bounds& bounds, const StepHooks& hooks);
 
  private:
-  using Keys = std::vector<DiskCandidates::Key>;
+  // It has what both parts of a step share.
+  struct Context {
+    DiskCandidates& candidates;
+    std::optional<EvictionThreshold> threshold;  // It is null if the step deletes no key.
+    uint64_t room_bytes = 0;
+    const StepHooks& hooks;
+    Outcome outcome = {};
+  };
 
-  Status ListShards(DiskCandidates& candidates, snapshot::EvictionStep& step, const Hooks& hooks,
-                    Outcome& outcome);
-  std::vector<uint64_t> DeleteStrings(const snapshot::EvictionStep::Tables& tables,
-                                      uint64_t live_bytes, DiskCandidates& candidates);
-  uint64_t DeleteOthers(const Keys& keys, DiskCandidates& candidates, snapshot::EvictionStep& step);
-  bool IsBelowThreshold(const DiskCandidates::Key& key, double weight_of_ties);
+  uint64_t EstimateLiveBytes(uint64_t sampled_bytes, uint64_t tier_bytes);
+  Status CleanRows(Context& context);
+  Status CleanStrings(snapshot::EvictionStep& step, Context& context);
+  static std::vector<uint64_t> DeleteStrings(const snapshot::EvictionStep::Tables& tables,
+                                             Context& context);
+  void NoteYield(uint64_t taken_bytes, uint64_t freed_bytes, Outcome& outcome);
 
   Execution& execution_;
+  snapshot::LiveTier& tier_;
   SeededRandom random_;
-  size_t next_shard_ = 0;
-  double due_shards_ = 0;  // So many have to be listed to keep up with the tables.
-  eviction::WorthHistogram sample_;
-  uint64_t sampled_strings_ = 0;
-  eviction::WorthHistogram::Threshold threshold_;  // At first no key is below it.
-  uint64_t fruitless_bytes_ = 0;  // Tables of this size were taken without freeing enough.
+  RowEvictor rows_;
+  // The strings are ahead of the rows by this share of a pass.
+  double due_share_of_rows_ = 0;
+  std::optional<double> live_share_;  // This is the average of the last samples.
+  uint64_t fruitless_bytes_ = 0;      // Tables of this size were taken without freeing enough.
 };
 
 }  // namespace holdfast

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <cmath>
 #include <cstddef>
 #include <string>
 #include <thread>
@@ -19,8 +18,6 @@
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 #include "snapshot/rocks/after_snapshot.h"
-#include "snapshot/rocks/eviction_step.h"
-#include "snapshot/rocks/piecewise_compaction.h"
 
 namespace holdfast {
 namespace {
@@ -45,7 +42,8 @@ TierReclaimer::TierReclaimer(Execution& execution)
     : execution_(execution),
       core_(execution.core()),
       tier_(*execution.cold_tier()),
-      evictor_(execution) {}
+      cleaner_(tier_.live_tier()),
+      evictor_(execution, cleaner_) {}
 
 uint64_t TierReclaimer::Keys() const { return keyspace::CountStoredKeys(core_.keyspace()); }
 
@@ -53,12 +51,12 @@ uint64_t TierReclaimer::Keys() const { return keyspace::CountStoredKeys(core_.ke
 // Long values and pages may have reached the bottom before their rows, so only the rows are assumed
 // to grow with the keys, and only by half.
 TierReclaimer::Compacted TierReclaimer::EstimateFromBottom(uint64_t keys) const {
-  const auto rows = snapshot::PiecewiseCompaction::BottomRowsOf(tier_.live_tier());
-  if (rows.count == 0) return {};
   const snapshot::LiveTierLayout layout = tier_.live_tier().Layout();
-  const uint64_t newer_keys = std::min(keys - std::min(keys, rows.count), rows.count / 2);
-  return {.keys = std::max(keys, rows.count),
-          .bytes = MergedLiveBytes(layout) + rows.bytes / rows.count * newer_keys};
+  const uint64_t rows = layout.bottom_rows;
+  if (rows == 0) return {};
+  const uint64_t newer_keys = std::min(keys - std::min(keys, rows), rows / 2);
+  return {.keys = std::max(keys, rows),
+          .bytes = MergedLiveBytes(layout) + layout.bottom_row_bytes / rows * newer_keys};
 }
 
 // A policy that weighs size keeps the small keys. In a steady state, the keys that arrive are as
@@ -79,46 +77,40 @@ bool TierReclaimer::LeftTooMuch(const DiskBudget& budget) const {
 }
 
 bool TierReclaimer::EvictsInSteps(const DiskBudget& budget) const {
-  return steps_work_ && budget.CleansSteadily() &&
-         budget.SuitsSteps(LiveBytes(Keys(), budget),
-                           snapshot::EvictionStep::StringBytesOf(tier_.live_tier()));
+  return steps_work_ &&
+         budget.SuitsSteps(compacted_ && budget.drops ? LiveBytes(Keys(), budget) : 0);
 }
 
-void TierReclaimer::Step(const DiskBudget& budget, const std::function<Status()>& go_on) {
+bool TierReclaimer::Step(const DiskBudget& budget, const snapshot::RangeCleaner::Hooks& cleaner,
+                         const std::function<Status()>& go_on) {
   // The uses are aged about as often as by the rounds.
   constexpr uint64_t kAgingsPerRoom = 7;
-  // The estimate of the bytes per key rests on about so many of the keys that were listed last.
-  constexpr uint64_t kAveragedKeys = 8192;
-  const uint64_t keys_before = Keys();
-  const uint64_t live_bytes = LiveBytes(keys_before, budget);
+  const uint64_t keys = Keys();
   const Result<SteadyEvictor::Outcome> outcome = evictor_.Step(
-      live_bytes, {.go_on = go_on, .land_deletions = [&] { return LandDeletions(go_on); }});
-  steps_work_ = outcome && outcome->works;
-  if (!outcome) return;
-  if (outcome->listed_keys > 0 && keys_before > 0) {
-    const auto listed = static_cast<double>(outcome->listed_keys);
-    const double weight =
-        std::min(listed / static_cast<double>(std::min(keys_before, kAveragedKeys)), 1.0);
-    const double sampled_bytes =
-        static_cast<double>(outcome->listed_bytes) / listed * static_cast<double>(keys_before);
-    compacted_ = {.keys = keys_before,
-                  .bytes = static_cast<uint64_t>(
-                      std::lerp(static_cast<double>(live_bytes), sampled_bytes, weight))};
+      {.room_bytes = budget.Room(),
+       .least_bytes = budget.LeastLiveBytes(),
+       .most_bytes = budget.MostSteppedBytes()},
+      {.cleaner = cleaner, .go_on = go_on, .land_deletions = [&] { return LandDeletions(go_on); }});
+  steps_work_ = outcome ? outcome->works : !go_on();
+  if (!outcome) return false;
+  if (outcome->live_bytes) {
+    compacted_ = {.keys = keys, .bytes = *outcome->live_bytes};
     relative_size_of_new_keys_ = 1;
   }
   stepped_.keys += outcome->deleted_keys;
   stepped_.bytes += outcome->freed_bytes;
-  if (stepped_.bytes < budget.Room() / kAgingsPerRoom) return;
+  if (stepped_.bytes < budget.Room() / kAgingsPerRoom) return outcome->ends_pass;
   core_.keyspace().use_history().Age();
   core_.Report(LogLevel::kNotice, fmt::format("max-disk-policy: {} cold keys were deleted in steps",
                                               std::exchange(stepped_, {}).keys));
+  return outcome->ends_pass;
 }
 
 Result<bool> TierReclaimer::Round(const Hooks& hooks) {
-  snapshot::PiecewiseCompaction compaction(tier_.live_tier(), hooks.room);
+  const snapshot::RangeCleaner::Pass pass(tier_.live_tier(), hooks.cleaner.range_bytes);
   const auto step = [&]() -> Status {
     HF_TRY_STATUS(hooks.go_on());
-    return compaction.KeepUp();
+    return cleaner_.KeepUp(hooks.cleaner);
   };
   // On a disk that is too full for these steps, the compaction may still free something.
   const bool enough = HF_TRY(Drop(hooks, step));
@@ -130,11 +122,13 @@ Result<bool> TierReclaimer::Round(const Hooks& hooks) {
   // A cache that has dropped enough needs no more room than that.
   const bool tolerates_dead = !hooks.sweeps_hints && enough && hooks.budget().drops;
   // Such a cache waits for a snapshot only when a step lacks room.
-  const bool rewrites_little = tolerates_dead && hooks.budget().CleansSteadily();
-  HF_TRY_STATUS(compaction.Run(hooks.piece_bytes, rewrites_little ? hooks.go_on : hooks.between,
-                               tolerates_dead));
+  snapshot::RangeCleaner::Hooks merging = hooks.cleaner;
+  if (tolerates_dead && hooks.budget().CleansSteadily()) merging.after_job = hooks.go_on;
+  HF_TRY_STATUS(cleaner_.MergeAll(pass, merging, tolerates_dead));
   HF_TRY_STATUS(std::move(swept));
   compacted_ = {.keys = keys, .bytes = MergedLiveBytes(tier_.live_tier().Layout())};
+  // If the steps have underestimated the live data, the next round has to delete keys first.
+  if (hooks.budget().ShareToDrop(compacted_->bytes) == 0) steps_work_ = true;
   return enough;
 }
 

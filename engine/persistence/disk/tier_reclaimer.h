@@ -1,7 +1,7 @@
 // Makes room in the cold tier, one round at a time. A round deletes cold keys if the policy asks
-// for it, frees the long values and expiry hints that no key needs, and compacts the tier piece by
-// piece (snapshot/rocks/piecewise_compaction.h). A full cache of separate strings is served by
-// small steps instead (steady_evictor.h), for as long as they free space.
+// for it, frees the long values and expiry hints that no key needs, and compacts the tier range by
+// range (snapshot/rocks/range_cleaner.h). A full cache is served by small steps instead
+// (steady_evictor.h), for as long as they free space.
 //
 // Only a compaction shows how much of the tier is live. So the amount of data to delete follows
 // from the bytes per key that the previous round found. The first round after a start takes them
@@ -18,6 +18,7 @@
 #include "engine/persistence/disk/disk_budget.h"
 #include "engine/persistence/disk/steady_evictor.h"
 #include "holdfast/result.h"
+#include "snapshot/rocks/range_cleaner.h"
 
 namespace holdfast {
 
@@ -28,13 +29,11 @@ class Execution;
 class TierReclaimer {
  public:
   struct Hooks {
-    uint64_t piece_bytes = 0;            // One step of the compaction rewrites about so much.
+    snapshot::RangeCleaner::Hooks cleaner;  // Its `after_job` may wait for a snapshot.
     bool sweeps_hints = false;           // Expiry hints are checked even if they take little space.
     bool allows_steps = false;           // Steps will follow, if they suit the cache.
     std::function<DiskBudget()> budget;  // It returns the current budget with the lower limit.
     std::function<Status()> go_on;       // called often; an error ends the round
-    std::function<Status()> between;     // called after each piece, and may wait for a snapshot
-    std::function<Result<uint64_t>(uint64_t)> room;  // See PiecewiseCompaction::MakeRoom.
   };
 
   explicit TierReclaimer(Execution& execution);
@@ -43,8 +42,17 @@ class TierReclaimer {
   Result<bool> Round(const Hooks& hooks);
   // Whether steps should make the room for this budget, and rounds should delete nothing.
   bool EvictsInSteps(const DiskBudget& budget) const;
-  // After an error, EvictsInSteps is false.
-  void Step(const DiskBudget& budget, const std::function<Status()>& go_on);
+  // Returns true if the step has completed a pass over the rows.
+  // After an error that `go_on` has not caused, EvictsInSteps is false.
+  bool Step(const DiskBudget& budget, const snapshot::RangeCleaner::Hooks& cleaner,
+            const std::function<Status()>& go_on);
+  // Call it while no step is due. Nothing would then keep the estimate of the live data current.
+  void ForgetLiveBytes() { compacted_.reset(); }
+  // An error of the upkeep is left for the next round to report.
+  bool NeedsUpkeep() const { return cleaner_.NeedsUpkeep(); }
+  void KeepUp(const snapshot::RangeCleaner::Hooks& hooks) {
+    static_cast<void>(cleaner_.KeepUp(hooks));
+  }
   // The keys of all databases, in memory or not.
   uint64_t Keys() const;
   // The previous round found more live data than the budget's policy keeps.
@@ -66,8 +74,9 @@ class TierReclaimer {
   ColdTier& tier_;
   std::optional<Compacted> compacted_;  // by the previous round, or as the steps estimate it
   double relative_size_of_new_keys_ = 1;
+  snapshot::RangeCleaner cleaner_;
   SteadyEvictor evictor_;
-  bool steps_work_ = true;  // Once they have failed, a round has to delete keys first.
+  bool steps_work_ = true;  // Once they have failed, a round has to make enough room first.
   Compacted stepped_;       // The steps have deleted and freed this since the uses were aged.
 };
 

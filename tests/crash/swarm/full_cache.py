@@ -1,10 +1,10 @@
-"""A cache fills with long strings and collections until it evicts in steps.
+"""A cache fills with short strings, or with long ones and collections, until it evicts in steps.
 
 The new keys are in a database that the model does not follow. They have TTLs, so under a volatile
 policy the model still requires all of its keys that have none.
 """
 
-from cached_values import COLLECTION_BYTES, STRING_BYTES, value_of
+from cached_values import COLLECTION_BYTES, SHORT_BYTES, STRING_BYTES, value_of
 from harness.resp import ReplyError
 from swarm.configuration import MB
 from swarm.finding import Finding, short
@@ -18,8 +18,9 @@ POLICIES = ("volatile-lru", "volatile-ttl", "volatile-adaptive", "allkeys-lru", 
 KINDS = (b"string", b"hash", b"json", b"list", b"zset")
 KEYS_OF_KIND = 5
 BATCH_BYTES = KEYS_OF_KIND * (STRING_BYTES + (len(KINDS) - 1) * COLLECTION_BYTES)
+SHORT_KEYS = BATCH_BYTES // SHORT_BYTES
 LEAST_LIMIT = 24 * MB
-# Steps need a tier that is mostly separate values, so the limit is a multiple of the other data.
+# Steps need a tier with few large keys, so the limit is a multiple of the other data.
 LIMIT_BY_OTHER_DATA = 10
 MOST_WRITTEN_LIMITS = 4
 STEPS_REPORT = "were deleted in steps"
@@ -40,9 +41,9 @@ def _spill(life):
         raise Finding("cache", "DEBUG SPILL was answered %s" % short(reply))
 
 
-def _write_batch(life, keys):
-    new = [b"%s:%d" % (kind, len(keys) + number)
-           for number in range(KEYS_OF_KIND) for kind in KINDS]
+def _write_batch(life, keys, is_short):
+    kinds, count = ((b"short",), SHORT_KEYS) if is_short else (KINDS, KEYS_OF_KIND)
+    new = [b"%s:%d" % (kind, len(keys) + number) for number in range(count) for kind in kinds]
     _ask(life, [command for key in new
                 for command in (value_of(key).write, (b"EXPIRE", key, b"86400"))])
     _spill(life)
@@ -73,15 +74,15 @@ def full_cache(life, rng):
     life.server.configuration["max-disk"] = limit
     life.allow(life.server.configuration)
     life.server.must("CONFIG", "SET", "max-disk", limit)
-    keys = []
+    keys, is_short = [], rng.random() < 0.5
     for _ in range(MOST_WRITTEN_LIMITS * limit // BATCH_BYTES):
-        _write_batch(life, keys)
+        _write_batch(life, keys, is_short)
         if STEPS_REPORT in life.server.process.output(last_bytes=MB):
             break
     else:
         raise Finding("cache", "the cache does not evict in steps: " + life.server.figures())
     evicted = set(keys) - set(*_ask(life, [(b"KEYS", b"*")]))
-    _write_batch(life, keys)
+    _write_batch(life, keys, is_short)
     with life.stopped(clean=False):
         life.note("%d of %d keys were evicted" % (len(evicted), len(keys)))
     present = _present(life, keys)

@@ -75,19 +75,18 @@ TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
   EXPECT_FALSE(BudgetWith(true, 900, 300, 0).CleansSteadily());
   EXPECT_EQ(cache(140).Admission(), DiskAdmission::kOpen);
   EXPECT_EQ(cache(160).Admission(), DiskAdmission::kSlowed);
-  EXPECT_EQ(cache(290).Admission(), DiskAdmission::kSlowed);
-  EXPECT_EQ(cache(310).Admission(), DiskAdmission::kHeld);
-  EXPECT_EQ(cache(140).Allowance(), 100 * kMb / 3);
-  EXPECT_EQ(cache(160).Allowance(), 100 * kMb);
-  EXPECT_EQ(cache(250).Allowance(), 50 * kMb);
-  EXPECT_EQ(cache(290).Allowance(), 10 * kMb);
+  EXPECT_EQ(cache(270).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(cache(290).Admission(), DiskAdmission::kHeld);
+  EXPECT_EQ(cache(140).Allowance(), 80 * kMb / 3);
+  EXPECT_EQ(cache(230).Allowance(), 50 * kMb);
+  EXPECT_EQ(cache(270).Allowance(), 10 * kMb);
   DiskBudget behind = cache(0);
-  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1020 * kMb;
-  EXPECT_EQ(behind.Allowance(), 20 * kMb / 3);
-  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1180 * kMb;
-  EXPECT_EQ(behind.Allowance(), 5 * kMb / 2);
+  behind.usage.total = behind.usage.tier = behind.usage.pieces = 950 * kMb;
+  EXPECT_EQ(behind.Allowance(), 10 * kMb);
+  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1170 * kMb;
+  EXPECT_EQ(behind.Allowance(), 512U << 10);
   EXPECT_EQ(behind.RoomForCompaction(), behind.TableBytes());
-  EXPECT_EQ(cache(200).RoomForCompaction(), 70 * kMb);
+  EXPECT_EQ(cache(200).RoomForCompaction(), 40 * kMb);
   EXPECT_EQ(cache(290).RoomForCompaction(), cache(290).TableBytes());
 }
 
@@ -98,30 +97,70 @@ DiskBudget StringCacheBudget(uint64_t tier_mb, uint64_t unmerged_mb = 0) {
   return budget;
 }
 
-TEST(DiskBudget, StepsSuitACacheThatIsFullButNotFarBeyondItsRoom) {
-  DiskBudget cache = StringCacheBudget(1200);
-  const uint64_t strings = cache.usage.pieces;
-  EXPECT_FALSE(cache.SuitsSteps(750 * kMb, strings));
-  EXPECT_TRUE(cache.SuitsSteps(751 * kMb, strings));
-  EXPECT_TRUE(cache.SuitsSteps(1150 * kMb, strings));
-  EXPECT_FALSE(cache.SuitsSteps(1151 * kMb, strings));
+TEST(DiskBudget, StepsSuitACacheThatIsNotFarBeyondItsRoom) {
+  DiskBudget cache = BudgetWith(true, 1200, 0, 0);
+  EXPECT_EQ(cache.LeastLiveBytes(), 750 * kMb);
+  EXPECT_TRUE(cache.SuitsSteps(0));
+  EXPECT_TRUE(cache.SuitsSteps(1150 * kMb));
+  EXPECT_FALSE(cache.SuitsSteps(1151 * kMb));
   cache.kept = 200 * kMb;
-  EXPECT_TRUE(cache.SuitsSteps(601 * kMb, strings));
-  EXPECT_FALSE(cache.SuitsSteps(921 * kMb, strings));
+  EXPECT_EQ(cache.LeastLiveBytes(), 600 * kMb);
+  EXPECT_FALSE(cache.SuitsSteps(921 * kMb));
 }
 
-TEST(DiskBudget, StepsNeedSeparateStringsAndAStoreThatCanDelete) {
-  const DiskBudget cache = StringCacheBudget(1000);
-  EXPECT_TRUE(cache.SuitsSteps(900 * kMb, 750 * kMb));
-  EXPECT_FALSE(cache.SuitsSteps(900 * kMb, 749 * kMb));
+TEST(DiskBudget, StepsNeedFewLargeKeysAndAStoreThatCanDelete) {
+  DiskBudget cache = StringCacheBudget(1000);
+  cache.usage.large_keys = 251 * kMb;
+  EXPECT_FALSE(cache.SuitsSteps(900 * kMb));
+  cache.usage.large_keys = 250 * kMb;
+  EXPECT_TRUE(cache.SuitsSteps(900 * kMb));
   for (const auto flag : {&DiskBudget::drops, &DiskBudget::can_reclaim, &DiskBudget::can_drop}) {
     DiskBudget without = cache;
     without.*flag = false;
-    EXPECT_FALSE(without.SuitsSteps(900 * kMb, 950 * kMb));
+    EXPECT_FALSE(without.SuitsSteps(900 * kMb));
   }
-  DiskBudget of_volume = cache;
-  of_volume.spare = 100 * kMb;
-  EXPECT_FALSE(of_volume.SuitsSteps(900 * kMb, 950 * kMb));
+  cache.spare = 100 * kMb;
+  EXPECT_FALSE(cache.SuitsSteps(900 * kMb));
+}
+
+// A pace in proportion to the limit would use up the room of a large cache long before a job ends.
+TEST(DiskBudget, ThePaceOfACacheFallsWithItsRoomAndDoesNotGrowWithItsSize) {
+  for (const uint64_t times : {1U, 1000U}) {
+    const auto cache = [times](uint64_t tier_mb) {
+      DiskBudget budget = BudgetWith(true, times * tier_mb, times * 300, 0);
+      budget.limit *= times;
+      budget.evicts_in_steps = true;
+      return budget;
+    };
+    EXPECT_EQ(cache(880).Admission(), DiskAdmission::kOpen);
+    EXPECT_EQ(cache(881).Admission(), DiskAdmission::kSlowed);
+    EXPECT_NEAR(cache(930).Allowance(), 40 * kMb, 10);
+    EXPECT_NEAR(cache(955).Allowance(), 10 * kMb, 10);
+    DiskBudget with_large_job = cache(950);
+    with_large_job.usage.compacting = times * 300 * kMb;
+    EXPECT_EQ(with_large_job.Admission(), DiskAdmission::kSlowed);
+    EXPECT_EQ(with_large_job.Allowance(), 512U << 10);
+    EXPECT_EQ(cache(1100).Admission(), DiskAdmission::kSlowed);
+    EXPECT_EQ(cache(1100).Allowance(), 512U << 10);
+  }
+}
+
+TEST(DiskBudget, WritersAreSlowedIfNewTablesPileUp) {
+  DiskBudget budget = BudgetWith(false, 500, 100, 0);
+  budget.usage.newest = 2 * budget.RangeBytes();
+  EXPECT_EQ(budget.Admission(), DiskAdmission::kOpen);
+  budget.usage.newest = 5 * budget.RangeBytes();
+  EXPECT_EQ(budget.Admission(), DiskAdmission::kSlowed);
+  EXPECT_NEAR(budget.Allowance(), 10 * kMb, 10);
+}
+
+TEST(DiskBudget, SmallJobsBeginBeforeAWholeLevelCouldExceedTheLimit) {
+  EXPECT_FALSE(BudgetWith(false, 390, 0, 0).NeedsSmallJobs(false));
+  EXPECT_TRUE(BudgetWith(false, 400, 0, 0).NeedsSmallJobs(false));
+  EXPECT_TRUE(BudgetWith(false, 200, 0, 0).NeedsSmallJobs(true));
+  EXPECT_FALSE(BudgetWith(false, 190, 0, 0).NeedsSmallJobs(true));
+  EXPECT_TRUE(BudgetWith(true, 100, 0, 0).NeedsSmallJobs(false));
+  EXPECT_FALSE(DiskBudgets().Smaller().NeedsSmallJobs(true));
 }
 
 TEST(DiskBudget, AStepIsDueWhenTheTierNearsItsRoom) {
@@ -142,21 +181,9 @@ TEST(DiskBudget, AStepWaitsOnlyForASnapshotThatIsComing) {
     cache.usage.total += cache.usage.outside;
     return cache.StepDue();
   };
-  EXPECT_TRUE(is_due(900, 300));
-  EXPECT_FALSE(is_due(900, 301));
+  EXPECT_TRUE(is_due(900, 280));
+  EXPECT_FALSE(is_due(900, 281));
   EXPECT_TRUE(is_due(1250, 0));
-}
-
-TEST(DiskBudget, OnlyUnmergedRowsInterruptTheSteps) {
-  const auto needs_round = [](uint64_t rows_mb, uint64_t pieces_mb) {
-    DiskBudget cache = BudgetWith(true, 850, rows_mb + pieces_mb, 0);
-    cache.usage.pieces = 700 * kMb;
-    cache.usage.unmerged_pieces = pieces_mb * kMb;
-    return cache.RowsNeedCompaction();
-  };
-  EXPECT_FALSE(needs_round(80, 600));
-  EXPECT_TRUE(needs_round(81, 600));
-  EXPECT_FALSE(needs_round(81, 0));  // No compaction is due yet.
 }
 
 TEST(DiskBudget, ACompactionGetsExtraSnapshotsOnlyIfWritersWait) {

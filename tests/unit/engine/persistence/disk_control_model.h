@@ -3,7 +3,7 @@
 // those in DiskLimit, DiskReclaim and TierReclaimer, and have to follow changes to these.
 //
 // The caller plays the reclaiming thread, and everything else advances while that thread waits.
-// Data is a fluid, all keys have one size, and one checkpoint is kept. The tier's own background
+// Data is a fluid, all keys have one size, and one checkpoint is kept. RocksDB's own
 // compactions are left out. One thread uses it, and nothing here can fail.
 #pragma once
 
@@ -60,7 +60,8 @@ class DiskControlModel {
             .drops = settings_.drops,
             .usage = usage_,
             .outside_after_snapshot = outside_after_snapshots_.front(),
-            .kept = std::min(std::ranges::min(outside_after_snapshots_), usage_.outside)};
+            .kept = std::min(std::ranges::min(outside_after_snapshots_), usage_.outside),
+            .evicts_in_steps = in_steps_};
   }
 
   void SetLimit(double limit) {
@@ -71,11 +72,12 @@ class DiskControlModel {
   // This is one iteration of DiskReclaim::Loop. It takes at least one tick.
   void Loop() {
     Tick();
+    in_steps_ = EvictsInSteps(Budget());
     const DiskBudget budget = Budget();
-    const bool in_steps = !budget.RowsNeedCompaction() && EvictsInSteps(budget);
-    stepping_ = in_steps && budget.StepDue();
+    stepping_ = in_steps_ && budget.StepDue();
     if (stepping_) RunStep();
-    if (!in_steps && RoundDue(budget)) RunRound();
+    if (!in_steps_ && RoundDue(budget)) RunRound();
+    KeepUp();
   }
 
  private:
@@ -150,6 +152,7 @@ class DiskControlModel {
       tables->live += spilled_ * share;
       tables->unmerged += spilled_ * share;
     }
+    newest_ += spilled_ * (1 - settings_.strings);
     unlanded_keys_ -= std::exchange(spilled_, 0);
   }
 
@@ -191,6 +194,7 @@ class DiskControlModel {
               .unmerged = Whole(std::min(rows_.unmerged, rows_.bytes) + spilled_) + unmerged_pieces,
               .pieces = pieces,
               .unmerged_pieces = unmerged_pieces,
+              .newest = Whole(newest_),
               .outside = Whole(log_ + replaced_),
               .pending = Whole(dirty_),
               .compacting = Whole(compacting_),
@@ -217,9 +221,7 @@ class DiskControlModel {
 
   uint64_t LiveBytes() const { return std::min(Whole(Keys() * bytes_per_key_), usage_.tier); }
 
-  bool EvictsInSteps(const DiskBudget& budget) const {
-    return budget.SuitsSteps(LiveBytes(), Whole(strings_.bytes));
-  }
+  bool EvictsInSteps(const DiskBudget& budget) const { return budget.SuitsSteps(LiveBytes()); }
 
   bool RoundDue(const DiskBudget& budget) {
     const bool left_too_much = budget.drops && std::min(Whole(compacted_), usage_.tier) >
@@ -284,15 +286,58 @@ class DiskControlModel {
     Rewrite(strings_, input, input - freed - deleted);
   }
 
+  double Range() const { return static_cast<double>(Budget().RangeBytes()); }
+
+  // The new tables are divided among the ranges, and then merged once more within these.
+  void Drain() {
+    for (double left = newest_; left >= 1;) {
+      const double bytes = std::min(
+          {left, 2 * Range(), std::max(MakeRoom(std::min(left, 2 * Range())), Range() / 2)});
+      Rewrite(rows_, bytes, bytes);
+      newest_ -= bytes;
+      left -= bytes;
+      MakeRoom(bytes);
+      Rewrite(rows_, bytes, bytes);
+    }
+  }
+
+  void KeepUp() {
+    if (newest_ > Range() && Budget().NeedsSmallJobs(false)) Drain();
+  }
+
+  // The next ranges have twice the average share of dead rows. Listing their keys is twice as fast
+  // as rewriting them.
+  void CleanRows(double victims) {
+    const double input = std::min(2 * Range(), rows_.bytes);
+    const double dead = std::min(2 * (rows_.bytes - rows_.live) / rows_.bytes, 1.0) * input;
+    const double freed = std::min(dead, rows_.bytes - rows_.live);
+    const double deleted = (input - freed) * victims;
+    if (deleted > 0) seen_.live_before_deletion = Keys();
+    rows_.live -= deleted;
+    for (double listed = 0; deleted > 0 && listed < input; listed += 2 * settings_.compaction_speed)
+      Tick();
+    Land();
+    Drain();
+    for (int range = 0; range < 2; ++range) {
+      MakeRoom(input / 2);
+      rows_.unmerged -= rows_.unmerged * std::min(input / rows_.bytes, 1.0);
+      Rewrite(rows_, input / 2, (input - freed - deleted) / 2);
+    }
+  }
+
+  // The step has sampled the sizes of the keys. The rows of a cache of strings are cleaned once in
+  // a pass, when the keys of about half of them are gone.
   void RunStep() {
     Measure();
     if (!Budget().StepDue()) return;
     ++seen_.steps;
-    const bool is_wasteful = strings_.live < 0.875 * strings_.bytes;
-    CleanOldest(is_wasteful ? 0 : 0.5);
-    if (is_wasteful) return;
-    bytes_per_key_ = 1;  // The step has sampled the sizes of the keys.
+    bytes_per_key_ = 1;
     compacted_ = Keys();
+    if (LiveBytes() > Budget().MostSteppedBytes()) return;
+    const bool deletes = LiveBytes() > Budget().LeastLiveBytes();
+    if (settings_.strings == 0) return CleanRows(deletes ? 0.45 : 0);
+    if (rows_.bytes > 1.5 * rows_.live) CleanRows(0);
+    CleanOldest(deletes && strings_.live >= 0.875 * strings_.bytes ? 0.5 : 0);
   }
 
   void Drop() {
@@ -310,25 +355,18 @@ class DiskControlModel {
     }
   }
 
-  // The unmerged rows that fit are staged, and then merged into the bottom level piece by piece.
   void CompactRows(bool awaits_snapshots) {
-    const auto piece = static_cast<double>(Budget().PieceBytes());
-    double dead = rows_.bytes - rows_.live;
-    for (double left = rows_.unmerged; left >= 1 || dead >= 1;) {
-      const double staged = std::min(left, std::max(MakeRoom(left), piece / 2));
-      Rewrite(rows_, staged, staged);
+    Drain();
+    const double input = rows_.bytes - newest_;
+    const double freed = std::min(rows_.bytes - rows_.live, input);
+    const double unmerged = std::max(rows_.unmerged - newest_, 0.0);
+    const double ranges = std::ceil(input / Range());
+    for (int done = 0; done < static_cast<int>(ranges) && (unmerged >= 1 || freed >= 1); ++done) {
+      MakeRoom(input / ranges);
+      Rewrite(rows_, input / ranges, (input - freed) / ranges);
+      rows_.unmerged -= unmerged / ranges;
       if (awaits_snapshots) AwaitSnapshots();
-      const double freed = staged < left ? dead * staged / left : dead;
-      const double input = rows_.bytes - rows_.unmerged + staged;
-      const double pieces = std::max(std::ceil(input / piece), 1.0);
-      for (int done = 0; done < static_cast<int>(pieces); ++done) {
-        MakeRoom(input / pieces);
-        Rewrite(rows_, input / pieces, (input - freed) / pieces);
-        rows_.unmerged -= staged / pieces;
-        if (awaits_snapshots) AwaitSnapshots();
-      }
-      left -= staged;
-      dead -= freed;
+      KeepUp();
     }
   }
 
@@ -348,7 +386,7 @@ class DiskControlModel {
       excess -= static_cast<double>(Budget().TableBytes()) * 2 * dead / strings_.bytes;
       CleanOldest(0);
       if (!rewrites_little) AwaitSnapshots();
-      MakeRoom(static_cast<double>(Budget().PieceBytes()));
+      MakeRoom(static_cast<double>(Budget().TableBytes()));
       if (strings_.live > (settings_.drops ? 0.875 : 0.985) * strings_.bytes) break;
     }
     // Only the tables that have landed during the round stay unsettled.
@@ -377,6 +415,7 @@ class DiskControlModel {
   double tolerated_ = 0;  // These strings were dead when their tables were settled.
   double dirty_ = 0;
   double spilled_ = 0;
+  double newest_ = 0;         // These rows are in level 0.
   double unlanded_keys_ = 0;  // Keys are counted by their bytes.
   double log_ = 0;
   double replaced_ = 0;  // Only checkpoints link these tables.
@@ -402,6 +441,7 @@ class DiskControlModel {
   int64_t next_watch_ms_ = 0;
 
   bool in_round_ = false;
+  bool in_steps_ = false;
   bool stepping_ = false;
   double compacted_ = 0;
   double bytes_per_key_ = 0;

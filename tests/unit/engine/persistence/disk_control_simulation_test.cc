@@ -100,18 +100,17 @@ class DiskControlRun {
     }
   }
 
-  // Overwritten strings take a part of the room, so the promise holds only if they are rare. It is
-  // about the average, because the rows of deleted keys also take room until the next round.
+  // Overwritten values take a part of the room, so the promise holds only if they are rare. It is
+  // about the average, because each step frees a few percent at once.
   void CheckFullCache(const DiskControlModel::Observed& seen) {
-    if (!settings_.drops || settings_.strings == 0 || most_overwrites_ == 1 || limit_is_new_)
-      return;
+    if (!settings_.drops || most_overwrites_ == 1 || limit_is_new_) return;
     const double share = seen.live / settings_.limit;
     if (seen.now_ms > kLoadEndsMs || (full_ticks_ == 0 && share < 0.85)) return;
     ++full_ticks_;
     sum_of_full_shares_ += share;
-    Require(share >= 0.68, "A full cache of strings loses as much as in a round.");
+    Require(share >= 0.68, "A full cache loses as much as in a round.");
     Require(seen.now_ms < kLoadEndsMs || sum_of_full_shares_ >= 0.77 * full_ticks_,
-            "A full cache of strings keeps less than 77% of the limit on average.");
+            "A full cache keeps less than 77% of the limit on average.");
   }
 
   void CheckWriters(const State& state) {

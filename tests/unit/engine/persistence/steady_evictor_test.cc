@@ -6,8 +6,10 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
@@ -22,7 +24,8 @@ class SteadyEvictorTest : public ColdGroupsTest {
  protected:
   static constexpr size_t kStringBytes = 10'000;
   // This is so much that the size of no key is capped.
-  static constexpr uint64_t kLiveBytes = 100'000'000;
+  static constexpr uint64_t kRoomBytes = 100'000'000;
+  static constexpr uint64_t kRangeBytes = 200'000;
 
   SteadyEvictorTest() { random_source_ = &one_number_; }
 
@@ -66,10 +69,15 @@ class SteadyEvictorTest : public ColdGroupsTest {
     }
     return {};
   }
-  SteadyEvictor::Outcome Step(SteadyEvictor& evictor) {
+  SteadyEvictor NewEvictor() {
+    return {store_->store().execution(), cleaner_.emplace(tier().live_tier())};
+  }
+  SteadyEvictor::Outcome Step(SteadyEvictor& evictor, uint64_t least_bytes = 0) {
     return evictor
-        .Step(kLiveBytes, {.go_on = [] { return Status(); },
-                           .land_deletions = [this] { return LandDeletions(); }})
+        .Step({.room_bytes = kRoomBytes, .least_bytes = least_bytes, .most_bytes = kRoomBytes},
+              {.cleaner = {.range_bytes = kRangeBytes},
+               .go_on = [] { return Status(); },
+               .land_deletions = [this] { return LandDeletions(); }})
         .value();
   }
   // Returns the number of keys that the steps have deleted. The tier's own thread may rewrite the
@@ -77,7 +85,7 @@ class SteadyEvictorTest : public ColdGroupsTest {
   template <typename IsDone>
   int StepUntil(const IsDone& is_done) {
     constexpr int kMostSteps = 200;
-    SteadyEvictor evictor(store_->store().execution());
+    SteadyEvictor evictor = NewEvictor();
     int deleted = 0;
     for (int steps = 0; steps < kMostSteps; ++steps) {
       const SteadyEvictor::Outcome outcome = Step(evictor);
@@ -95,6 +103,7 @@ class SteadyEvictorTest : public ColdGroupsTest {
   }
 
   OneNumber one_number_;
+  std::optional<snapshot::RangeCleaner> cleaner_;
   const std::string noise_ = Noise(kStringBytes);
 };
 
@@ -155,19 +164,18 @@ TEST_F(SteadyEvictorTest, StepsGiveUpAfterOnePassThatFreesNothing) {
     Run(fmt::format("SET job:{} {}", n, Noise(100'000)));
     Spill();
   }
-  SteadyEvictor evictor(store_->store().execution());
+  SteadyEvictor evictor = NewEvictor();
   EXPECT_FALSE(Step(evictor).works) << "No key has a TTL, so no pass is needed.";
-  Run("SET small value EX 9000");
-  Spill();
+  const uint64_t before = PieceBytes();
   for (const bool works : {true, false, true, false}) {
-    const SteadyEvictor::Outcome outcome = Step(evictor);
-    EXPECT_EQ(outcome.works, works);
-    EXPECT_EQ(outcome.freed_bytes, 0U);
+    Run("SET small value EX 9000");
+    Spill();
+    EXPECT_EQ(Step(evictor).works, works);
+    EXPECT_EQ(PieceBytes(), before);
   }
   EXPECT_EQ(Left("job"), 3);
 }
 
-// One pass over the tables lists each shard once, but the last of them only in the next step.
 TEST_F(SteadyEvictorTest, SmallKeysBelowTheThresholdAreDeletedToo) {
   constexpr int kPages = 100;
   Open("allkeys-lru");
@@ -182,6 +190,42 @@ TEST_F(SteadyEvictorTest, SmallKeysBelowTheThresholdAreDeletedToo) {
   EXPECT_GT(Left("page"), 0);
   EXPECT_GE(Left("fresh"), kKeys - kNoise);
   EXPECT_EQ(Left("page") + Left("stale") + Left("fresh"), kPages + 2 * kKeys - deleted);
+}
+
+// The keys of one group lie in a single slot. A threshold from any one range would not do.
+TEST_F(SteadyEvictorTest, RowsAreJudgedTogetherWhateverTheirHashTags) {
+  constexpr int kMany = 4000;
+  for (const auto& [idle, used] : {std::pair("idle", "{used}"), std::pair("{idle}", "used")}) {
+    SCOPED_TRACE(idle);
+    Open("allkeys-lru");
+    for (int n = 0; n < kMany; ++n) {
+      Run(fmt::format("SET {}:{} {}", idle, n, noise_.substr(n, 300)));
+      if (n < kMany / 4) Run(fmt::format("SET {}:{} {}", used, n, noise_.substr(n, 300)));
+    }
+    MakeIdle(idle, 9000, kMany);
+    Spill();
+    tier().live_tier().SetTableBytes(kRangeBytes / 2);
+    EvictAtLeast(kMany / 4);
+    EXPECT_GE(Left(used, kMany / 4), kMany / 4 - 5 * kNoise);
+    TearDown();
+  }
+}
+
+TEST_F(SteadyEvictorTest, OutdatedRowsAreFreedAndCostNoKey) {
+  constexpr size_t kBytes = 1000;
+  Open("allkeys-lru");
+  tier().live_tier().SetRangeBytes(kRangeBytes);
+  for (int version = 0; version < 3; ++version) {
+    for (int n = 0; n < kKeys; ++n)
+      Run(fmt::format("SET page:{} {}", n, Noise(kBytes + n).substr(n)));
+    Spill();
+    ASSERT_TRUE(tier().live_tier().Flush());
+  }
+  SteadyEvictor evictor = NewEvictor();
+  const SteadyEvictor::Outcome outcome = Step(evictor, /*least_bytes=*/2 * kKeys * kBytes);
+  EXPECT_NEAR(outcome.live_bytes.value_or(0), kKeys * kBytes, kKeys * kBytes / 5);
+  EXPECT_EQ(Left("page"), kKeys);
+  EXPECT_LT(tier().live_tier().Layout().bytes, 2 * kKeys * kBytes);
 }
 
 // The list that is in use has most of the bytes, so it would decide a threshold that counted it.

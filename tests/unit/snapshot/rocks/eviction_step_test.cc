@@ -72,9 +72,9 @@ class EvictionStepTest : public StringTierTest {
 TEST_F(EvictionStepTest, ATierWithoutSeparateStringsHasNothingToTake) {
   ASSERT_TRUE(Land(NewStrings(0, kEach, 100)));
   ASSERT_TRUE(Land(NewStrings(kEach, kEach + 1, kMostSeparateBytes + 1)));
-  EXPECT_EQ(EvictionStep::StringBytesOf(*tier_), 0U);
+  EXPECT_EQ(tier_->Layout().string_bytes, 0U);
   EvictionStep step(*tier_);
-  EXPECT_FALSE(step.IsSeparateString(HeaderNamed(NameAt(kEach)).value_id));
+  EXPECT_FALSE(EvictionStep::IsSeparateString(*tier_, HeaderNamed(NameAt(kEach)).value_id));
   const EvictionStep::Tables tables = step.TakeOldest();
   EXPECT_EQ(tables.bytes, 0U);
   EXPECT_TRUE(tables.keys.empty());
@@ -84,7 +84,7 @@ TEST_F(EvictionStepTest, ATierWithoutSeparateStringsHasNothingToTake) {
 TEST_F(EvictionStepTest, ItTakesTheOldestTablesAndListsExactlyTheirKeys) {
   ASSERT_TRUE(Land(NewStrings(0, kEach), /*expiry_ms=*/1234));
   LandTables(1, 5);
-  EXPECT_NEAR(EvictionStep::StringBytesOf(*tier_), 5 * kEach * kUsualBytes, 5 * kSlackBytes);
+  EXPECT_NEAR(tier_->Layout().string_bytes, 5 * kEach * kUsualBytes, 5 * kSlackBytes);
   EvictionStep step(*tier_);
   const EvictionStep::Tables tables = step.TakeOldest();
   ASSERT_EQ(NamesIn(tables), NamesBetween(0, 3 * kEach));
@@ -97,7 +97,7 @@ TEST_F(EvictionStepTest, ItTakesTheOldestTablesAndListsExactlyTheirKeys) {
     EXPECT_EQ(key.expiry_ms, header.expiry_ms);
     EXPECT_EQ(key.value_id, header.value_id);
     EXPECT_NEAR(key.bytes, kUsualBytes, kUsualBytes / 4.0);
-    EXPECT_TRUE(step.IsSeparateString(key.value_id));
+    EXPECT_TRUE(EvictionStep::IsSeparateString(*tier_, key.value_id));
   }
 }
 

@@ -21,7 +21,7 @@ class ManyTablesTest : public TableDamageTest {
     constexpr uint64_t kRowsPerTable = 45;
     const Entries rows = MakeEntries(kRows, at_least * kRowsPerTable);
     Ingest(kRows, rows);
-    database_->cuts->SetTableBytes(1);
+    database_->splitter->SetTableBytes(1);
     EXPECT_TRUE(Compact(kRows).ok());
     EXPECT_GE(catalog().Of(kRows)->all.tables, at_least);
     return rows;

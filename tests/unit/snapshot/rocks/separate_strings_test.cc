@@ -24,7 +24,7 @@
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/piece_collector.h"
-#include "snapshot/rocks/piecewise_compaction.h"
+#include "snapshot/rocks/range_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_landing.h"
 #include "snapshot/rocks/value_reader.h"
@@ -374,7 +374,7 @@ TEST_F(SeparateStringsTest, ASteadyCleaningLeavesAnEighthDeadAndRewritesLess) {
   for (const bool steady : {true, false}) {
     SCOPED_TRACE(steady);
     OpenEmpty();
-    PiecewiseCompaction compaction(*tier_);
+    const RangeCleaner::Pass pass(*tier_, 1 << 20);
     Strings erasures;
     for (uint64_t table = 0; table < 12; ++table) {
       ASSERT_TRUE(Land(NewStrings(table * kEach, (table + 1) * kEach)));
@@ -383,7 +383,7 @@ TEST_F(SeparateStringsTest, ASteadyCleaningLeavesAnEighthDeadAndRewritesLess) {
     ASSERT_TRUE(Land(erasures));
     Sweep();
     const uint64_t before = tier_->Figures().compacted_bytes;
-    ASSERT_TRUE(compaction.Run(1 << 20, [] { return Status(); }, steady));
+    ASSERT_TRUE(RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20}, steady));
     rewritten[steady] = tier_->Figures().compacted_bytes - before;
     const uint64_t live_bytes = (model_.size() - erasures.size()) * kUsualBytes;
     EXPECT_LT(PieceTableBytes() * (steady ? 87 : 97), live_bytes * 100);
@@ -425,7 +425,8 @@ void SeparateStringsTest::RandomStep() {
     ASSERT_TRUE(tier_->Compact());
   } else if (choice < 18) {
     const bool steady = random_.Below(2) == 0;
-    ASSERT_TRUE(PiecewiseCompaction(*tier_).Run(1 << 20, [] { return Status(); }, steady));
+    const RangeCleaner::Pass pass(*tier_, 1 << 20);
+    ASSERT_TRUE(RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20}, steady));
   } else {
     Restart();
   }

@@ -1,6 +1,6 @@
 // Decides where compactions end one table and begin the next in the sorted levels of the live tier.
-// Small tables that line up with each other can be merged a few at a time
-// (snapshot/rocks/piecewise_compaction.h). Until a size is set, it does not affect any compaction.
+// Small tables that end at the same keys can be merged a few at a time (key_ranges.h). Until a size
+// is set, it does not affect any compaction.
 //
 // The tier's database and its rocksdb::DB share it. Any thread may call it. Nothing here fails. It
 // is private to snapshot/.
@@ -10,31 +10,31 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "engine/support/mutex.h"
+
 namespace holdfast::snapshot {
 
-// The last of RocksDB's seven levels, and the level whose tables are merged into it.
+// This is the last of RocksDB's seven levels.
 inline constexpr int kBottomLevel = 6;
-inline constexpr int kStagingLevel = kBottomLevel - 1;
 
-class TableCuts final : public rocksdb::SstPartitionerFactory {
+class TableSplitter final : public rocksdb::SstPartitionerFactory {
  public:
   // A table below level 0 ends when it has this size. 0 leaves the size to RocksDB.
   void SetTableBytes(uint64_t bytes);
-  // A table of the staging level also ends before each of these keys.
-  void SetKeys(std::vector<std::string> keys);
+  // No table has keys on both sides of a fence. A fence is the last key of its side. They ascend.
+  void SetFences(std::vector<std::string> fences);
 
-  const char* Name() const override { return "holdfast.TableCuts"; }
+  const char* Name() const override { return "holdfast.TableSplitter"; }
   std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(
       const rocksdb::SstPartitioner::Context& context) const override;
 
  private:
-  mutable std::mutex mutex_;  // guards what follows
-  uint64_t table_bytes_ = 0;
-  std::vector<std::string> keys_;  // sorted
+  mutable Mutex mutex_;
+  uint64_t table_bytes_ HF_GUARDED_BY(mutex_) = 0;
+  std::vector<std::string> fences_ HF_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::snapshot

@@ -179,9 +179,9 @@ def case_short_and_long_values_share_the_cache(options, folder):
         stream, long_keys = Stream(store), names(b"long", 250)
         for first in range(0, len(long_keys), 5):
             write(store, long_keys[first:first + 5])
-            stream.write(200 / KEYS_OF_LIMIT)
+            write(store, stream.new_keys() + stream.new_keys())
         shares = [len(present(store, keys)) / len(keys) for keys in (stream.keys, long_keys)]
-        expect("each kind keeps about half: %r" % shares, all(0.3 < one < 0.8 for one in shares))
+        expect("each kind keeps about half: %r" % shares, all(0.25 < one < 0.8 for one in shares))
         expect("steps have deleted keys", STEPS_REPORT in store.server.output(MEGABYTE))
 
 

@@ -55,8 +55,9 @@ Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const S
   if (!sample.has_candidates()) return Outcome{.works = false};
   const snapshot::LiveTierLayout layout = tier_.Layout();
   const uint64_t live_bytes = EstimateLiveBytes(sample.LiveBytes(layout), layout.bytes);
-  Context context{candidates, std::nullopt, bounds.room_bytes, hooks, {.live_bytes = live_bytes}};
-  if (live_bytes > bounds.most_bytes) return context.outcome;
+  Outcome outcome{.live_bytes = live_bytes};
+  if (live_bytes > bounds.most_bytes) return outcome;
+  Context context{candidates, std::nullopt, bounds.room_bytes, hooks, outcome};
   if (live_bytes > bounds.least_bytes)
     context.threshold.emplace(sample.ThresholdFor(ShareBelowThreshold(layout)));
   if (layout.string_bytes == 0 || due_share_of_rows_ > 0) HF_TRY_STATUS(CleanRows(context));
@@ -66,8 +67,8 @@ Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const S
     snapshot::EvictionStep step(tier_);
     HF_TRY_STATUS(CleanStrings(step, context));
   }
-  if (candidates.has_given_up()) context.outcome.works = false;
-  return context.outcome;
+  if (candidates.has_given_up()) outcome.works = false;
+  return outcome;
 }
 
 // One sample can be too high by chance, and the average lags behind deletions. Neither may cost

@@ -47,7 +47,7 @@ class SteadyEvictor {
     std::optional<EvictionThreshold> threshold;  // It is null if the step deletes no key.
     uint64_t room_bytes = 0;
     const StepHooks& hooks;
-    Outcome outcome = {};
+    Outcome& outcome;
   };
 
   uint64_t EstimateLiveBytes(uint64_t sampled_bytes, uint64_t tier_bytes);

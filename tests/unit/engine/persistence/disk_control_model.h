@@ -314,8 +314,8 @@ class DiskControlModel {
     const double deleted = (input - freed) * victims;
     if (deleted > 0) seen_.live_before_deletion = Keys();
     rows_.live -= deleted;
-    for (double listed = 0; deleted > 0 && listed < input; listed += 2 * settings_.compaction_speed)
-      Tick();
+    const double ticks = deleted > 0 ? std::ceil(input / settings_.compaction_speed / 2) : 0;
+    for (int tick = 0; tick < static_cast<int>(ticks); ++tick) Tick();
     Land();
     Drain();
     for (int range = 0; range < 2; ++range) {

@@ -223,7 +223,7 @@ TEST_F(SteadyEvictorTest, OutdatedRowsAreFreedAndCostNoKey) {
   }
   SteadyEvictor evictor = NewEvictor();
   const SteadyEvictor::Outcome outcome = Step(evictor, /*least_bytes=*/2 * kKeys * kBytes);
-  EXPECT_NEAR(outcome.live_bytes.value_or(0), kKeys * kBytes, kKeys * kBytes / 5);
+  EXPECT_NEAR(outcome.live_bytes.value_or(0), kKeys * kBytes, 0.2 * kKeys * kBytes);
   EXPECT_EQ(Left("page"), kKeys);
   EXPECT_LT(tier().live_tier().Layout().bytes, 2 * kKeys * kBytes);
 }

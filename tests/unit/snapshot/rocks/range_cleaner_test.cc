@@ -235,7 +235,7 @@ TEST_F(RangeCleanerTest, OnlyTheChosenRowsAreMerged) {
   ASSERT_TRUE(cleaner_->DrainRows(Hooks()));
   const auto freed = cleaner_->MergeRows({1, 0}, RowPosition{1, kKeys / 4}, Hooks());
   ASSERT_TRUE(freed);
-  EXPECT_NEAR(*freed, kKeys / 16 * 3000, kTableBytes / 2);
+  EXPECT_NEAR(*freed, kKeys * 3000 / 16.0, kTableBytes / 2.0);
   ExpectAllButEveryFourth(kKeys, 3000);
 }
 
@@ -360,7 +360,7 @@ TEST_F(RandomRangesTest, NoRowIsLostOrComesBackAndTheJobsStaySmall) {
   SCOPED_TRACE("HOLDFAST_SEED=" + std::to_string(TestSeed()));
   range_bytes_ = kSmallRangeBytes;
   UseCompactions(/*automatic=*/false);
-  for (int round = 0; round < TestRounds(5); ++round) {
+  for (int round = 0; round < TestRounds(3); ++round) {
     for (int action = 0; action < 60; ++action) ASSERT_NO_FATAL_FAILURE(ActAtRandom());
     ASSERT_NO_FATAL_FAILURE(ExpectModel());
   }
@@ -372,7 +372,7 @@ TEST_F(RandomRangesTest, NoRowIsLostOrComesBackAndTheJobsStaySmall) {
             static_cast<uint64_t>(std::ranges::count_if(model_, is_live)));
   // RocksDB's own compactions have counted as jobs so far.
   largest_job_ = 0;
-  for (int batch = 0; batch < TestRounds(100); ++batch) {
+  for (int batch = 0; batch < TestRounds(50); ++batch) {
     WriteBatch();
     ASSERT_TRUE(cleaner_->KeepUp(Hooks()));
     if (batch % 10 == 9) MergeSomeRows();

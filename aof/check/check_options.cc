@@ -44,19 +44,23 @@ exported, but it is never changed.
                              log written after it, if both were kept; this loses no data. Otherwise
                              it keeps all keys that can be read, lists the others, and moves the
                              damaged files to the directory 'damaged'. Removes the damaged parts of
-                             older checkpoints that the current data set does not need. Rebuilds a
-                             lost or damaged manifest from the other files.
+                             older checkpoints and of the history, which the current data set does
+                             not need. Rebuilds a lost or damaged manifest from the other files.
   --yes                      Do not ask for confirmation.
   --history                  List the period that can be restored, and the flushes and mass
                              deletions in it.
   --at TIME                  Restore or export the data as it was at TIME, without changing PATH.
                              Examples of TIME are '10 minutes ago', '14:30' (local time),
                              '2026-12-24 14:30:00 UTC', '2026-12-24T15:30+01:00' and 1798122600.250.
+                             --history also lists positions, such as 1798122600.250@17, which stay
+                             exact if the clock was set back.
   --restore DIR              Write the data to the new or empty data directory DIR.
   --match PATTERN            With --export, write only the keys that match the glob-style pattern,
                              as commands that replace these keys in a running server. The option
                              can be repeated. It reads and verifies only what these keys need.
   --match-db N               With --match, write only keys of database N.
+  --keep-expired             With --match, also write the keys and hash fields that have expired
+                             since, without their expiration time.
   --truncate-to-timestamp T  Remove everything written after the time T from PATH, after asking for
                              confirmation. With --restore, --export or --export-rdb, the output
                              ends at T instead, and PATH is not changed.
@@ -124,9 +128,11 @@ Status ParseTimeOption(std::string_view option, std::string_view value, CheckOpt
   if (options.truncate_to_timestamp && at != options.at)
     return WrongUsage("--at and --truncate-to-timestamp cannot be used together");
   const UnixMs now_ms = PresentUnixMs();
-  const UnixMs unix_ms = HF_TRY(ParseTimeText(value, now_ms));
+  const std::optional<HistoryPosition> position = ParseHistoryPosition(value);
+  const UnixMs unix_ms = position ? position->unix_ms : HF_TRY(ParseTimeText(value, now_ms));
+  options.frame = position.transform([](const HistoryPosition& exact) { return exact.frame; });
   // A wrong zone or unit would otherwise restore the present data, with the mistake in it.
-  if (at && unix_ms / 1000 > now_ms / 1000)
+  if (at && !position && unix_ms / 1000 > now_ms / 1000)
     return WrongUsage(fmt::format("'{}' is in the future: {}", value, ExactTimeText(unix_ms)));
   options.at = at;
   options.truncate_to_timestamp = unix_ms / 1000;
@@ -179,6 +185,8 @@ Status CheckCombination(const CheckOptions& options) {
     return WrongUsage("--match needs --export");
   if (options.match_database && options.patterns.empty())
     return WrongUsage("--match-db needs --match");
+  if (options.keep_expired && options.patterns.empty())
+    return WrongUsage("--keep-expired needs --match; use --match '*' for all keys");
   if (options.fix && options.restores())
     return WrongUsage("--fix cannot be used together with a restore");
   if (options.fix && options.truncate_to_timestamp) {
@@ -235,6 +243,8 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
       options.yes = true;
     } else if (arg == "--skip-damaged") {
       options.skip_damaged = true;
+    } else if (arg == "--keep-expired") {
+      options.keep_expired = true;
     } else if (arg == "--history") {
       options.history = true;
     } else if (arg == "--stats") {

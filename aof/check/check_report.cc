@@ -362,7 +362,7 @@ std::string CheckReport::VerdictLine(const LogSummary& log, int64_t databases,
     return "The data needs a feature that aof-check lacks. Load it in the server that wrote it.";
   if (log.follows_damage || log.verdict.kind == LogVerdict::Kind::kDamage)
     return fmt::format("The data is damaged. {}", repair);
-  if (!std::ranges::all_of(checkpoints_, &CheckedCheckpoint::sound))
+  if (!history_damage_.empty() || !std::ranges::all_of(checkpoints_, &CheckedCheckpoint::sound))
     return fmt::format("Some files are damaged, but the current data is complete. {}", repair);
   if (needed_databases() > databases)
     return fmt::format("The data needs {0} databases. Set 'databases' to at least {0}.",
@@ -376,6 +376,10 @@ std::string CheckReport::VerdictLine(const LogSummary& log, int64_t databases,
 std::vector<std::string> CheckReport::Lines(const LogSummary& log, bool stats) const {
   HF_CHECK(log.sources.size() == log.states.size());
   std::vector<std::string> lines = CheckpointLines(log.of_node);
+  for (const std::string& damage : history_damage_) {
+    lines.push_back(fmt::format("{}; only the restore of some earlier times needs that file",
+                                Printable(damage)));
+  }
   if (stats) {
     std::ranges::copy(KeyLines(), std::back_inserter(lines));
     for (size_t i = 0; i < log.sources.size(); ++i) {
@@ -474,6 +478,11 @@ std::string CheckReport::Json(const LogSummary& log, bool stats, const Outcome& 
   }
   out += fmt::format("{}]", fmt::join(items, ","));
   out += CheckpointJson();
+  if (!history_damage_.empty()) {
+    items.clear();
+    for (const std::string& damage : history_damage_) items.push_back(JsonString(damage));
+    out += fmt::format(R"(,"history_damage":[{}])", fmt::join(items, ","));
+  }
   if (stats) {
     out += KeyJson();
     items.clear();

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "aof/check/checkpoint_check.h"
@@ -46,6 +47,9 @@ class CheckReport {
   void EndOfBatches() { CountFilled(); }
   // `checkpoints`, oldest first; `rows` is what the newest sound one holds.
   void AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, RowStatistics rows);
+
+  // Each text names a damaged file that only earlier times need.
+  void AddHistoryDamage(std::vector<std::string> damage) { history_damage_ = std::move(damage); }
 
   void NoteDatabase(uint32_t database) {
     highest_database_ = std::max(highest_database_, database);
@@ -96,6 +100,7 @@ class CheckReport {
   std::map<std::string, uint64_t, std::less<>> names_;  // at most kMaxNames
   uint64_t other_names_ = 0;
   std::vector<CheckedCheckpoint> checkpoints_;
+  std::vector<std::string> history_damage_;
   // The collection that the last commands filled; no type: none.
   struct Filled {
     uint32_t database = 0;

@@ -13,6 +13,7 @@
 #include "aof/check/cut_cost.h"
 #include "aof/check/data_salvage.h"
 #include "aof/check/data_sink.h"
+#include "aof/check/history_check.h"
 #include "aof/check/history_listing.h"
 #include "aof/check/history_lookup.h"
 #include "aof/check/layout_repair.h"
@@ -22,11 +23,9 @@
 #include "aof/check/node_checker.h"
 #include "aof/check/start_forecast.h"
 #include "aof/read/dump_record.h"
-#include "aof/read/log_history.h"
 #include "aof/read/log_recovery.h"
 #include "aof/read/single_file.h"
 #include "holdfast/check.h"
-#include "holdfast/number.h"
 
 namespace holdfast::aof {
 namespace {
@@ -37,25 +36,6 @@ constexpr int kMostReplayRestarts = 32;
 // As seconds, this is in the year 5138. As milliseconds, it is in 1973.
 constexpr int64_t kLeastMillisecondTimestamp = 100'000'000'000;
 
-// Returns the time in the field "ctime" of an RDB file's header, or 0 if there is none.
-Result<UnixMs> CreationTimeOfRdb(FileSystem& fs, const std::string& path) {
-  constexpr size_t kHeaderBytes = 256;
-  constexpr size_t kDigits = 10;
-  constexpr std::string_view kField = "\372\005ctime";  // The opcode and the length come first.
-  constexpr char kInt32Encoding = '\xc2';
-  const auto file = HF_TRY(fs.Open(path, {}));
-  std::string head(kHeaderBytes, '\0');
-  head.resize(HF_TRY(file->ReadAt(0, head)));
-  const size_t at = head.find(kField);
-  if (at == std::string::npos || at + kField.size() + kDigits >= head.size()) return UnixMs{0};
-  const std::string_view value = std::string_view(head).substr(at + kField.size());
-  if (value[0] != kInt32Encoding) return ParseInteger(value.substr(1, kDigits)).value_or(0) * 1000;
-  int64_t seconds = 0;
-  for (size_t i = sizeof(int32_t); i > 0; --i)
-    seconds = seconds * 256 + static_cast<uint8_t>(value[i]);
-  return seconds * 1000;
-}
-
 class Checker {
  public:
   Checker(FileSystem& fs, CheckOptions options, CheckConsole& console, const CheckTools& tools,
@@ -65,6 +45,7 @@ class Checker {
         console_(console),
         tools_(tools),
         checkpoints_(fs, tools.checkpoints, console.ProgressCallback()),
+        history_(fs, console, tools),
         report_(options_.stats),
         sink_(fs, options_, console, tools) {
     outcome_.fixed = layout.changed();
@@ -84,8 +65,7 @@ class Checker {
       target_ = HF_TRY(FindLog(fs_, options_.path));  // a server may have ended meanwhile
       HF_TRY_STATUS(RefuseToChangeNode());
     }
-    if (const std::optional<UnixMs> until_ms = options_.until_ms())
-      HF_TRY_STATUS(GoBackInHistory(fs_, checkpoints_, *until_ms, target_.location));
+    HF_TRY_STATUS(ReadHistory());
     HF_TRY_STATUS(sink_.Begin());
     HF_TRY_STATUS(ReadCheckpoints());
     if (tools_.workspace != nullptr && !target_.location.checkpoint)
@@ -94,11 +74,11 @@ class Checker {
     // Another server may well load an export with commands that this one does not have.
     const bool exports_commands = options_.exports() && !options_.export_rdb;
     if (!exports_commands && !options_.truncate_to_timestamp) read.screen = tools_.screen;
-    read.until_ms = options_.until_ms();
+    read.stop = StopOfPlan();
     reader_ = std::make_unique<LogReader>(fs_, target_.location.sources, read);
     sink_.SetLog(target_.location, *reader_);
     HF_TRY_STATUS(ReadAll(*reader_));
-    HF_TRY_STATUS(RefuseTimeBeforeBase(*reader_));
+    if (plan_) HF_TRY_STATUS(CheckPlanIsMet(*plan_, *reader_));
     return Damaged(*reader_) || NeedsSalvage() ? Status() : sink_.EndOfSource();
   }
 
@@ -108,6 +88,7 @@ class Checker {
     if (read && !Sound(*reader_)) text = reader_->verdict().Text();
     for (const CheckedCheckpoint& checked : checkpoints_.checked())
       text += checked.damage + checked.damaged_log + checked.damaged_hint + checked.damaged_copy;
+    for (const std::string& damage : history_.damage()) text += damage;
     return text;
   }
 
@@ -131,12 +112,15 @@ class Checker {
     outcome_.path = options_.path;
     outcome_.exit_code = Sound(reader) ? kCheckSound : kCheckDamaged;
     if (!Changes() && !options_.truncate_to_timestamp) SayWhatFixDoes(reader);
+    if (plan_) ExplainPlan(*plan_, reader);
+    if (options_.fix) HF_TRY_STATUS(RemoveDamagedHistory());
     if (options_.fix) HF_TRY_STATUS(RemoveDamagedOlder());
     if (Changes() && sink_.IsIncomplete())
       console_.PrintError("warning: the data that is left is a part of a full synchronization");
     if (Changes()) HF_TRY_STATUS(Repair(reader, start));
     // Nothing is lost by it, but it is damage.
-    if (outcome_.damaged || !std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))
+    if (outcome_.damaged || !history_.damage().empty() ||
+        !std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))
       outcome_.exit_code = kCheckDamaged;
     if (!Changes()) HF_TRY_STATUS(FinishExport(reader));
     if (!options_.exports() && !options_.truncate_to_timestamp) HF_TRY_STATUS(Forecast(start));
@@ -170,25 +154,46 @@ class Checker {
         fmt::format("{} belongs to a node of a cluster, and cannot be {}", options_.path, refusal));
   }
 
-  // Returns the time of the base or RDB file that the log begins with, or 0 if none is known. The
-  // first frame of a base was written just after its snapshot point.
-  Result<UnixMs> TimeOfBase(const LogReader& reader) {
-    if (reader.sources().empty()) return UnixMs{0};
-    if (!reader.states()[0].preamble.empty())
-      return CreationTimeOfRdb(fs_, reader.sources()[0].path);
-    if (!reader.sources()[0].base || !reader.states()[0].framed) return UnixMs{0};
-    return TimeOfFirstFrame(fs_, reader.sources()[0].path);
+  Status ReadHistory() {
+    if (!target_.checkpoint.empty()) return {};
+    if (const std::optional<HistoryRequest> request = options_.request()) {
+      plan_ = HF_TRY(PlanRestore(fs_, console_, tools_, *request, target_));
+    } else if (!options_.exports()) {
+      HF_TRY_STATUS(history_.Read(target_));
+      report_.AddHistoryDamage(history_.damage());
+    }
+    return {};
   }
 
-  Status RefuseTimeBeforeBase(const LogReader& reader) {
-    const std::optional<UnixMs> until_ms = options_.until_ms();
-    if (!until_ms) return {};
-    const LogVerdict& verdict = reader.verdict();
-    const bool in_base =
-        verdict.kind == LogVerdict::Kind::kReachedTime && reader.sources()[verdict.source].base;
-    if (!in_base && HF_TRY(TimeOfBase(reader)) <= *until_ms) return {};
-    return MakeError(ErrorCode::kInvalidArgument,
-                     "the requested time is earlier than the base file: nothing was changed");
+  std::optional<LogPlace> StopOfPlan() const { return plan_ ? plan_->stop : std::nullopt; }
+
+  void ExplainPlan(const RestorePlan& plan, const LogReader& reader) {
+    if (plan.clock_step) {
+      console_.PrintError(fmt::format(
+          "warning: {}; the requested time stands for the position {}, and --history lists others",
+          plan.clock_step->Text(), plan.point.position.Text()));
+    }
+    if (plan.point.precedes_damage && Damaged(reader)) {
+      PrintRemark(console_, options_,
+                  "the last state before the damage is " + plan.point.position.Text());
+    }
+  }
+
+  Status RemoveDamagedHistory() {
+    if (history_.damage().empty()) return {};
+    if (!options_.yes &&
+        !console_.Confirm("Remove the history up to its damage? The current data set does not need "
+                          "it, but the times before the damage can no longer be restored.")) {
+      Say("the damaged history was not removed");
+      return {};
+    }
+    for (std::string& path : HF_TRY(history_.RemoveDamaged(target_.location))) {
+      Say("kept: " + Printable(path));
+      outcome_.side_files.push_back(std::move(path));
+    }
+    outcome_.fixed = true;
+    Say("removed: the history up to its damage");
+    return {};
   }
 
   // Redis logs no times by default. If later writes have times, the requested one may well lie just
@@ -212,6 +217,7 @@ class Checker {
   // What stands before the log: verified, exported, counted.
   Status ReadCheckpoints() {
     if (target_.checkpoint.empty() && !target_.location.checkpoint) return {};
+    if (plan_) HF_TRY_STATUS(checkpoints_.GoBackTo(plan_->checkpoint.value(), target_.location));
     CheckpointChooser chooser(options_, console_, tools_, checkpoints_, sink_);
     choice_ = HF_TRY(target_.checkpoint.empty() ? chooser.ReadListed(target_.location)
                                                 : chooser.ReadAlone(target_.checkpoint));
@@ -333,12 +339,6 @@ class Checker {
     report_.EndOfBatches();
     console_.Progress(all_bytes, all_bytes);
     return {};
-  }
-
-  // A base, or the RDB file that the log begins with.
-  static bool HoldsKeys(const LogReader& reader, size_t source) {
-    const LogSourceState& state = reader.states()[source];
-    return reader.sources()[source].base || (!state.preamble.empty() && !state.plain_commands);
   }
 
   // A segment of a node's log may begin anywhere in the history, so it is no data set.
@@ -486,7 +486,7 @@ class Checker {
   SalvageRequest MakeSalvageRequest() {
     const auto feed = [this](const TakeLogBatch& take) -> Status {
       LogReader reader(fs_, target_.location.sources,
-                       {.first_frame = target_.first_frame, .until_ms = options_.until_ms()});
+                       {.first_frame = target_.first_frame, .stop = StopOfPlan()});
       LogBatch batch;
       while (HF_TRY(reader.Next(batch)))
         HF_TRY_STATUS(take(batch, reader.sources()[batch.source].path));
@@ -578,7 +578,9 @@ class Checker {
   CheckConsole& console_;
   const CheckTools& tools_;
   CheckpointCheck checkpoints_;
+  HistoryCheck history_;
   LogTarget target_;
+  std::optional<RestorePlan> plan_;  // It is set if the options name a time.
   CheckpointChoice choice_;
   bool last_write_lacks_time_ = false;
   bool is_empty_ = true;  // The checkpoint has no keys, and the log has no commands.

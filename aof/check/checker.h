@@ -18,6 +18,7 @@
 #include "aof/check/node_source.h"
 #include "aof/check/rdb_export.h"
 #include "aof/check/sync_tracker.h"
+#include "aof/check/timeline.h"
 #include "aof/read/log_reader.h"
 #include "aof/read/preamble.h"
 #include "holdfast/file_system.h"
@@ -33,9 +34,11 @@ struct CheckOptions {
   std::optional<int64_t> truncate_to_timestamp;  // unix seconds, as redis-check-aof
   int64_t last_millisecond = 999;  // This is the last millisecond of that second that is kept.
   bool at = false;                 // The time was given with --at, which never changes the source.
+  std::optional<uint64_t> frame;   // The time is that of this frame, which is the last to keep.
   bool history = false;
   std::vector<std::string> patterns;  // If there are any, only the keys that match are exported.
   std::optional<int64_t> match_database;
+  bool keep_expired = false;  // The keys that have expired since are exported without their TTL.
   std::string export_path;
   bool export_directory = false;     // The export is a data directory instead of commands.
   bool export_rdb = false;           // The export is an RDB file instead of commands.
@@ -59,6 +62,9 @@ struct CheckOptions {
   std::optional<UnixMs> until_ms() const {
     if (!truncate_to_timestamp) return std::nullopt;
     return *truncate_to_timestamp * 1000 + last_millisecond;
+  }
+  std::optional<HistoryRequest> request() const {
+    return until_ms().transform([this](UnixMs unix_ms) { return HistoryRequest{unix_ms, frame}; });
   }
 };
 

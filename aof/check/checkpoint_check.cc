@@ -133,35 +133,15 @@ Result<std::unique_ptr<CheckpointSource>> CheckpointCheck::OpenListed(
       fmt::format("checkpoint {}: it belongs to a different data set than the manifest", path));
 }
 
-Status CheckpointCheck::GoBackTo(UnixMs until_ms, LogLocation& location) {
+Status CheckpointCheck::GoBackTo(const CheckpointEntry& chosen, LogLocation& location) {
   size_t index = IndexOf(location);
-  UnixMs cut_ms = 0;
-  for (;; --index) {
+  for (; location.manifest.checkpoints[index] != chosen; --index) {
+    HF_CHECK(index > 0);
     const CheckpointEntry& entry = location.manifest.checkpoints[index];
     const auto source = OpenListed(location, entry);
-    if (!source) {
-      // The log since an older one leads over its cut as well.
-      if (source.error().code != ErrorCode::kCorruption || index == 0)
-        return std::unexpected(source.error());
-      NoteDamage(location, entry, source.error());
-      continue;
-    }
-    cut_ms = (*source)->cut_ms();
-    if (cut_ms <= until_ms || index == 0) break;
-  }
-  const CheckpointEntry& chosen = location.manifest.checkpoints[index];
-  if (cut_ms > until_ms) {
-    return MakeError(ErrorCode::kInvalidArgument,
-                     fmt::format("the requested time is earlier than the oldest checkpoint, {}, "
-                                 "which was taken at unix time {}: nothing was changed",
-                                 chosen.name, cut_ms / 1000));
-  }
-  if (index + 1 < location.manifest.checkpoints.size() && !chosen.log_sequence) {
-    return MakeError(
-        ErrorCode::kInvalidArgument,
-        fmt::format("no log was kept after the checkpoint {}: use --import to load that checkpoint "
-                    "into an empty data directory instead; nothing was changed",
-                    chosen.name));
+    if (source) continue;
+    if (source.error().code != ErrorCode::kCorruption) return std::unexpected(source.error());
+    NoteDamage(location, entry, source.error());
   }
   return BeginAt(files_, index, location);
 }

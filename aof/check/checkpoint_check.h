@@ -89,9 +89,8 @@ class CheckpointCheck {
   CheckpointCheck(FileSystem& files, const CheckpointOpener& opener,
                   CheckpointSource::Progress progress);
 
-  // Makes `location` begin at the newest checkpoint whose cut is not after `until_ms`.
-  // kInvalidArgument if there is none, or no log that leads on from it.
-  Status GoBackTo(UnixMs until_ms, LogLocation& location);
+  // Makes `location` begin at one of its checkpoints, and notes damaged metadata of the newer ones.
+  Status GoBackTo(const CheckpointEntry& chosen, LogLocation& location);
   // The same with the one before the location's, whose damage then loses nothing. False: there is
   // none that the log leads on from.
   Result<bool> GoBack(LogLocation& location);

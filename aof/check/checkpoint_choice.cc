@@ -43,8 +43,6 @@ void BeginCheckpointStep(CheckConsole& console, const CheckTools& tools,
 
 Result<CheckpointChoice> CheckpointChooser::ReadListed(LogLocation& location) {
   HF_CHECK(location.checkpoint && !first_error_);
-  if (const std::optional<UnixMs> until_ms = options_.until_ms())
-    HF_TRY_STATUS(checkpoints_.GoBackTo(*until_ms, location));
   while (true) {
     if (tools_.workspace != nullptr) HF_TRY_STATUS(tools_.workspace->Pin(location));
     BeginCheckpointStep(console_, tools_, checkpoints_);

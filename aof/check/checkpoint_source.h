@@ -77,6 +77,12 @@ class CheckpointSource {
   // Verifies every byte: the checksum of every block, the order of the keys, rows, values, counts.
   // The rows go to `visitor`, database by database, in key order.
   virtual Status Read(CheckpointVisitor& visitor, const Progress& progress) = 0;
+  // Verifies the blocks of the tables, except those that are hard links to the tables of the
+  // checkpoint at `verified_path`. That path may be empty.
+  virtual Status VerifyOwnTables(const std::string& /*verified_path*/,
+                                 const Progress& /*progress*/) {
+    return {};
+  }
 };
 
 struct CheckpointOpenError : Error {

@@ -145,6 +145,9 @@ Status DataSink::Finish(bool damaged) {
   }
   if (exporter_ != nullptr) {
     HF_TRY_STATUS(exporter_->Finish());
+    PrintRemark(console_, options_,
+                "load this file only into an empty server, because it repeats the writes; to put "
+                "keys back into a server that has data, export them with --match '*'");
     if (has_slot_map_) {
       console_.PrintError(
           "warning: the data comes from a sharded cluster, and may include outdated keys of slots "

@@ -20,6 +20,7 @@ using DeletionKind = DeletionEvent::Kind;
 constexpr uint64_t kLeastKeysOfMassDeletion = 100;
 constexpr UnixMs kLongestDeletionPauseMs = 5000;
 constexpr size_t kMostDeletionEventsOfKind = 100;
+constexpr size_t kMostBurstsOfSeries = 10;
 constexpr size_t kMostDeletionSeries = 1000;
 constexpr size_t kMostTrackedDeadlines = 1'000'000;
 constexpr size_t kMostDeletedPrefixBytes = 100;
@@ -35,11 +36,11 @@ std::string_view FamilyOfKey(std::string_view key) {
 }
 
 void AddToDeletionEvent(DeletionEvent& event, std::string_view prefix, uint64_t keys,
-                        UnixMs first_ms) {
+                        const LoggedDeletion& first) {
   HF_DCHECK(keys > 0 && prefix.size() <= kMostDeletedPrefixBytes);
   event.prefix.erase(std::ranges::mismatch(event.prefix, prefix).in1, event.prefix.end());
   event.keys += keys;
-  event.first_ms = std::min(event.first_ms, first_ms);
+  if (first.order < event.first.order) event.first = first;
 }
 
 }  // namespace
@@ -52,57 +53,54 @@ std::string DeletionEvent::Text() const {
         fmt::format("{} keys{} in database {} were {} within {} s", keys,
                     prefix.empty() ? "" : fmt::format(" with the prefix '{}'", Printable(prefix)),
                     database, kind == Kind::kCommands ? "deleted" : "deleted, evicted or expired",
-                    (last_ms - first_ms) / 1000 + 1);
+                    (last_ms - first.unix_ms) / 1000 + 1);
   }
-  if (last_ms - first_ms > kLongestDeletionPauseMs)
+  if (last_ms - first.unix_ms > kLongestDeletionPauseMs)
     what += fmt::format(", with a peak of {} per second at {}", peak_keys, UtcText(peak_ms));
-  return fmt::format("{}: {}; the last time before it is {}", UtcText(first_ms), what,
-                     UnixTimeText(first_ms - 1));
+  return what;
 }
 
-std::string DeletionEvent::Json() const {
-  constexpr std::array kNames = {"flushall", "flushdb", "deleted", "unknown"};
-  std::string out = fmt::format(R"({{"kind":"{}","first_ms":{},"last_ms":{},"before":"{}")",
-                                kNames.at(std::to_underlying(kind)), first_ms, last_ms,
-                                UnixTimeText(first_ms - 1));
-  if (kind != Kind::kFlushAll) out += fmt::format(R"(,"database":{})", database);
-  if (keys > 0) {
-    out += fmt::format(R"(,"keys":{},"prefix":{},"peak_ms":{},"peak_keys":{})", keys,
-                       JsonString(prefix), peak_ms, peak_keys);
+// A burst may have begun at the end of the previous second.
+void DeletionFinder::Series::EndSecond() {
+  constexpr double kRiseOfBurst = 10;
+  constexpr double kWeightOfSecond = 0.125;
+  const auto previous_keys = static_cast<double>(previous_second.keys);
+  if (usual_keys == 0) usual_keys = previous_keys;
+  const bool is_burst = usual_keys > 0 && second.keys >= kLeastKeysOfMassDeletion &&
+                        static_cast<double>(second.keys) >= kRiseOfBurst * usual_keys;
+  if (is_burst && !is_in_burst) {
+    if (event.bursts.size() == kMostBurstsOfSeries)
+      event.bursts.erase(std::ranges::min_element(event.bursts, {}, &DeletionEvent::Burst::keys));
+    const bool began_earlier = previous_keys > 2 * usual_keys + 1;
+    event.bursts.push_back({began_earlier ? previous_second.first : second.first, second.keys});
   }
-  return out + "}";
+  is_in_burst = is_burst;
+  usual_keys += kWeightOfSecond * (previous_keys - usual_keys);
+  previous_second = std::exchange(second, {});
 }
 
-std::vector<std::string> DeletionList::Lines() const {
-  std::vector<std::string> lines;
-  if (omitted_events > 0)
-    lines.push_back(fmt::format("{} older events are not listed", omitted_events));
-  std::ranges::transform(events, std::back_inserter(lines), &DeletionEvent::Text);
-  if (events.empty()) lines.emplace_back("the log has no flush and no mass deletion");
-  if (expired_keys > 0)
-    lines.push_back(fmt::format("keys that expired, and are not listed: {}", expired_keys));
-  return lines;
-}
-
-void DeletionFinder::Add(const LogBatch& batch) {
-  for (const LogGroup& group : batch.groups) {
-    const UnixMs unix_ms = batch.TimeOf(group);
-    if (unix_ms <= 0) continue;
-    if (std::exchange(current_second_, unix_ms / 1000) != unix_ms / 1000)
-      EndSeriesBefore(unix_ms - kLongestDeletionPauseMs);
-    for (const LogCommand& command : batch.Commands(group))
-      AddCommand(command.database, batch.Args(command), unix_ms);
+void DeletionFinder::Add(const LogBatch& batch, const LogGroup& group,
+                         const HistoryPosition& before) {
+  const UnixMs unix_ms = batch.TimeOf(group);
+  if (unix_ms <= 0) return;
+  if (unix_ms < group_.unix_ms) {
+    EndSeriesBefore(INT64_MAX);
+  } else if (unix_ms / 1000 != group_.unix_ms / 1000) {
+    EndSeriesBefore(unix_ms - kLongestDeletionPauseMs);
   }
+  group_ = {group_.order + 1, unix_ms, before};
+  for (const LogCommand& command : batch.Commands(group))
+    AddCommand(command.database, batch.Args(command));
 }
 
-void DeletionFinder::AddCommand(uint32_t database, std::span<const std::string_view> args,
-                                UnixMs unix_ms) {
+void DeletionFinder::AddCommand(uint32_t database, std::span<const std::string_view> args) {
+  const UnixMs unix_ms = group_.unix_ms;
   HF_DCHECK(!args.empty() && unix_ms > 0);
   const auto is = [&args](std::string_view name) { return EqualIgnoringCase(args[0], name); };
   if (is("FLUSHALL") || is("FLUSHDB")) {
     if (!deadlines_.empty()) deadlines_.clear();
-    Keep({is("FLUSHALL") ? DeletionKind::kFlushAll : DeletionKind::kFlushDatabase, database,
-          unix_ms, unix_ms});
+    Keep({is("FLUSHALL") ? DeletionKind::kFlushAll : DeletionKind::kFlushDatabase, database, group_,
+          unix_ms});
   } else if (is("DEL") || is("UNLINK")) {
     const bool like_server = args.size() == 2 && args[0] == "DEL";
     for (const std::string_view key : args.subspan(1)) {
@@ -110,8 +108,7 @@ void DeletionFinder::AddCommand(uint32_t database, std::span<const std::string_v
       if (deadline && deadline.mapped() <= unix_ms) {
         ++list_.expired_keys;
       } else {
-        AddKey(like_server ? DeletionKind::kUnknownCause : DeletionKind::kCommands, database, key,
-               unix_ms);
+        AddKey(like_server ? DeletionKind::kUnknownCause : DeletionKind::kCommands, database, key);
       }
     }
   } else if (is("SET") && args.size() > 2) {
@@ -135,8 +132,8 @@ void DeletionFinder::SetDeadline(uint32_t database, std::string_view key,
   if (unix_ms && deadlines_.size() < kMostTrackedDeadlines) deadlines_.emplace(hash, *unix_ms);
 }
 
-void DeletionFinder::AddKey(DeletionKind kind, uint32_t database, std::string_view key,
-                            UnixMs unix_ms) {
+void DeletionFinder::AddKey(DeletionKind kind, uint32_t database, std::string_view key) {
+  const UnixMs unix_ms = group_.unix_ms;
   HF_DCHECK(kind == DeletionKind::kCommands || kind == DeletionKind::kUnknownCause);
   key = key.substr(0, kMostDeletedPrefixBytes);
   SeriesKey id(kind, database, FamilyOfKey(key));
@@ -144,16 +141,15 @@ void DeletionFinder::AddKey(DeletionKind kind, uint32_t database, std::string_vi
     std::get<std::string>(id).clear();
   Series& series = series_[id];
   DeletionEvent& event = series.event;
-  if (event.keys == 0) event = {kind, database, unix_ms, unix_ms, 0, std::string(key)};
-  AddToDeletionEvent(event, key, 1, unix_ms);
-  event.last_ms = std::max(event.last_ms, unix_ms);
-  if (unix_ms - series.second_ms >= 1000) {
-    series.second_ms = unix_ms;
-    series.second_keys = 0;
-  }
-  if (++series.second_keys > event.peak_keys) {
-    event.peak_ms = series.second_ms;
-    event.peak_keys = series.second_keys;
+  if (event.keys == 0) event = {kind, database, group_, unix_ms, 0, std::string(key)};
+  AddToDeletionEvent(event, key, 1, group_);
+  event.last_ms = unix_ms;
+  DeletionEvent::Burst& second = series.second;
+  if (second.keys > 0 && unix_ms - second.first.unix_ms >= 1000) series.EndSecond();
+  if (second.keys == 0) second.first = group_;
+  if (++second.keys > event.peak_keys) {
+    event.peak_ms = second.first.unix_ms;
+    event.peak_keys = second.keys;
   }
   if (kind != DeletionKind::kCommands) return;
   // A client that deletes what SCAN returns sometimes has only one key, even at its start.
@@ -161,21 +157,27 @@ void DeletionFinder::AddKey(DeletionKind kind, uint32_t database, std::string_vi
   const auto singles = series_.find(id);
   if (singles == series_.end() || singles->second.event.keys >= kLeastKeysOfMassDeletion) return;
   const DeletionEvent& few = singles->second.event;
-  AddToDeletionEvent(event, few.prefix, few.keys, few.first_ms);
+  AddToDeletionEvent(event, few.prefix, few.keys, few.first);
+  // The single deletions may be routine ones, among which this command begins a burst.
+  if (series.usual_keys == 0) series.usual_keys = singles->second.usual_keys;
   series_.erase(singles);
 }
 
 void DeletionFinder::EndSeriesBefore(UnixMs unix_ms) {
-  std::erase_if(series_, [&](const auto& entry) {
-    const DeletionEvent& event = entry.second.event;
-    if (event.last_ms > unix_ms) return false;
-    if (event.keys >= kLeastKeysOfMassDeletion) Keep(event);
-    return true;
-  });
+  for (auto entry = series_.begin(); entry != series_.end();) {
+    Series& series = entry->second;
+    if (series.event.last_ms > unix_ms) {
+      ++entry;
+      continue;
+    }
+    series.EndSecond();
+    if (series.event.keys >= kLeastKeysOfMassDeletion) Keep(std::move(series.event));
+    entry = series_.erase(entry);
+  }
 }
 
 void DeletionFinder::Keep(DeletionEvent event) {
-  HF_CHECK(event.first_ms > 0 && event.first_ms <= event.last_ms);
+  HF_CHECK(event.first.unix_ms > 0 && event.first.unix_ms <= event.last_ms);
   std::deque<DeletionEvent>& kept = events_.at(std::to_underlying(event.kind));
   kept.push_back(std::move(event));
   if (kept.size() <= kMostDeletionEventsOfKind) return;
@@ -188,7 +190,7 @@ DeletionList DeletionFinder::Finish() {
   HF_CHECK(series_.empty() && list_.events.empty());
   for (auto& kept : events_) std::ranges::move(kept, std::back_inserter(list_.events));
   std::ranges::sort(list_.events, {}, [](const DeletionEvent& event) {
-    return std::tie(event.first_ms, event.kind, event.database, event.prefix);
+    return std::tie(event.first.order, event.kind, event.database, event.prefix);
   });
   return std::move(list_);
 }

@@ -18,59 +18,73 @@
 #include <unordered_map>
 #include <vector>
 
+#include "aof/check/timeline.h"
 #include "aof/read/log_batch.h"
 
 namespace holdfast::aof {
 
+struct LoggedDeletion {
+  uint64_t order = 0;  // It counts the groups of the log, because the times may go back.
+  UnixMs unix_ms = 0;
+  HistoryPosition before;
+};
+
 struct DeletionEvent {
   enum class Kind : uint8_t { kFlushAll, kFlushDatabase, kCommands, kUnknownCause };
+  // A sudden rise shows a mistake among the deletions that an application makes all the time.
+  struct Burst {
+    LoggedDeletion first;
+    uint64_t keys = 0;  // So many were deleted within a second.
+  };
 
   Kind kind = Kind::kFlushAll;
   uint32_t database = 0;
-  UnixMs first_ms = 0;
+  LoggedDeletion first;
   UnixMs last_ms = 0;
   uint64_t keys = 0;        // The log does not say how many keys a flush has deleted.
   std::string prefix = {};  // All keys begin with it.
-  // The busiest second shows a mistake among the deletions that an application makes all the time.
   UnixMs peak_ms = 0;
   uint64_t peak_keys = 0;
+  std::vector<Burst> bursts = {};
 
+  // Says what has happened, without its time.
   std::string Text() const;
-  std::string Json() const;
 };
 
 struct DeletionList {
   std::vector<DeletionEvent> events;  // The oldest comes first.
   uint64_t omitted_events = 0;
   uint64_t expired_keys = 0;
-
-  std::vector<std::string> Lines() const;
 };
 
 class DeletionFinder {
  public:
-  // It is given all batches of the log, in order.
-  void Add(const LogBatch& batch);
+  // It is given all groups of the log in order, each with the state before its frame.
+  void Add(const LogBatch& batch, const LogGroup& group, const HistoryPosition& before);
   DeletionList Finish();
 
  private:
   // These are deletions of similar keys without a long pause between them.
   struct Series {
     DeletionEvent event;
-    UnixMs second_ms = 0;  // The second that is being counted begins at this time.
-    uint64_t second_keys = 0;
+    DeletionEvent::Burst second;  // This second is being counted.
+    DeletionEvent::Burst previous_second;
+    double usual_keys = 0;  // This is a moving average of the seconds before those two.
+    bool is_in_burst = false;
+
+    void EndSecond();
   };
   using SeriesKey = std::tuple<DeletionEvent::Kind, uint32_t, std::string>;
 
-  void AddCommand(uint32_t database, std::span<const std::string_view> args, UnixMs unix_ms);
+  void AddCommand(uint32_t database, std::span<const std::string_view> args);
   void SetDeadline(uint32_t database, std::string_view key, std::string_view deadline);
-  void AddKey(DeletionEvent::Kind kind, uint32_t database, std::string_view key, UnixMs unix_ms);
+  void AddKey(DeletionEvent::Kind kind, uint32_t database, std::string_view key);
   void EndSeriesBefore(UnixMs unix_ms);
   void Keep(DeletionEvent event);
 
+  LoggedDeletion group_;
   std::unordered_map<uint64_t, UnixMs> deadlines_;  // Its keys are the hashes of the store's keys.
   std::map<SeriesKey, Series> series_;
-  int64_t current_second_ = 0;
   // Each kind has its own limit, so that evictions cannot displace a flush.
   std::array<std::deque<DeletionEvent>, 4> events_;
   DeletionList list_;

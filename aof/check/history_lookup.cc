@@ -2,63 +2,69 @@
 
 #include <fmt/core.h>
 
-#include <optional>
+#include <algorithm>
+#include <ranges>
 #include <utility>
+#include <vector>
 
 #include "aof/check/cut_cost.h"
-#include "aof/check/log_target.h"
+#include "aof/check/history_scan.h"
 #include "aof/read/log_history.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
 namespace {
 
-struct HistoryStart {
-  Manifest manifest;
-  UnixMs time_ms = 0;
-};
-
-// Returns the earliest time that `manifest` restores without its retained files, or nothing if the
-// files at which it begins cannot be used.
-Result<std::optional<UnixMs>> EarliestTimeOf(FileSystem& fs, CheckpointCheck& checkpoints,
-                                             const LogLocation& location,
-                                             const Manifest& manifest) {
-  for (const CheckpointEntry& entry : manifest.checkpoints) {
-    const auto source = checkpoints.OpenListed(location, entry);
-    if (source) return (*source)->cut_ms();
-    const Error& error = source.error();
-    if (error.code != ErrorCode::kCorruption && error.code != ErrorCode::kNotFound)
-      return std::unexpected(error);
-  }
-  if (!manifest.checkpoints.empty()) return std::nullopt;
-  HF_CHECK(manifest.base || !manifest.incremental.empty());
-  const LogFileEntry& first = manifest.base ? *manifest.base : manifest.incremental.front();
-  Result<UnixMs> time_ms = TimeOfFirstFrame(fs, JoinPath(location.directory, first.name));
-  if (!time_ms && time_ms.error().code == ErrorCode::kNotFound) return std::nullopt;
-  return HF_TRY(std::move(time_ms));
+// The writes of a time follow the last start before the first one that is later.
+size_t FirstSegmentToRead(const std::vector<HistorySegment>& segments,
+                          const HistoryRequest& request) {
+  if (request.frame) return 0;
+  size_t first = 0;
+  while (first + 1 < segments.size() && segments[first].start.unix_ms <= request.unix_ms &&
+         segments[first + 1].start.unix_ms <= request.unix_ms)
+    ++first;
+  return first;
 }
 
-// Returns the newest usable start that is not after `until_ms`, or else the oldest.
-Result<std::optional<HistoryStart>> FindHistoryStart(FileSystem& fs, CheckpointCheck& checkpoints,
-                                                     UnixMs until_ms, const LogLocation& location) {
-  const Manifest& stored = location.manifest;
-  std::optional<HistoryStart> found;
-  for (size_t period = stored.retained.size(); period > stored.FirstConnectedPeriod(); --period) {
-    for (const LogFileEntry& log : stored.retained[period - 1].logs) {
-      if (!HF_TRY(fs.Exists(JoinPath(location.directory, log.name)))) return found;
-    }
-    Manifest manifest = stored.BeginningAt(period - 1);
-    const std::optional<UnixMs> time_ms =
-        HF_TRY(EarliestTimeOf(fs, checkpoints, location, manifest));
-    if (!time_ms) continue;
-    found = {.manifest = std::move(manifest), .time_ms = *time_ms};
-    if (*time_ms <= until_ms) break;
-  }
-  return found;
+std::unexpected<Error> TooEarly(std::string_view what) {
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("the requested time is earlier than {}: nothing was changed", what));
 }
 
-Status UseEarlierManifest(FileSystem& fs, Manifest manifest, LogLocation& location) {
+// Returns an error unless the oldest start stands for earlier times too, as an empty store does.
+Status RefuseEarlyTime(FileSystem& fs, const CheckTools& tools, const HistoryScan& scan,
+                       const LogLocation& location, UnixMs until_ms, UnixMs start_ms) {
+  const HistorySegment& oldest = scan.segments().front();
+  if (start_ms == 0) return {};
+  if (oldest.period) {
+    return TooEarly(fmt::format("the history, which begins at {} (Unix time {})", UtcText(start_ms),
+                                start_ms / 1000));
+  }
+  if (!oldest.checkpoint) {
+    const LogSource& first = location.sources.front();
+    const bool is_empty = !first.base && HF_TRY(TimeOfFirstFrame(fs, first.path)) != 0;
+    return is_empty ? Status() : TooEarly("the base file");
+  }
+  CheckpointCheck checkpoints(fs, tools.checkpoints, {});
+  std::string name;
+  for (const CheckpointEntry& entry : std::views::reverse(location.manifest.checkpoints)) {
+    if (entry.sequence > oldest.checkpoint->sequence) continue;
+    name = entry.name;
+    start_ms = HF_TRY(checkpoints.OpenListed(location, entry))->cut_ms();
+    if (start_ms > until_ms) continue;
+    return MakeError(
+        ErrorCode::kInvalidArgument,
+        fmt::format("no log was kept after the checkpoint {}: use --import to load that checkpoint "
+                    "into an empty data directory instead; nothing was changed",
+                    name));
+  }
+  return TooEarly(fmt::format("the oldest checkpoint, {}, which was taken at unix time {}", name,
+                              start_ms / 1000));
+}
+
+Status BeginAtPeriod(FileSystem& fs, size_t period, LogLocation& location) {
   HF_CHECK(location.has_manifest && !location.stored_manifest);
+  Manifest manifest = location.manifest.BeginningAt(period);
   HF_CHECK(manifest.checkpoints.size() <= 1);
   location.sources =
       HF_TRY(SourcesOf(fs, manifest, location.directory, AppendFilenameIn(location.manifest_path)));
@@ -68,27 +74,49 @@ Status UseEarlierManifest(FileSystem& fs, Manifest manifest, LogLocation& locati
   return {};
 }
 
-}  // namespace
-
-Status GoBackInHistory(FileSystem& fs, CheckpointCheck& checkpoints, UnixMs until_ms,
-                       LogLocation& location) {
-  if (location.manifest.retained.empty()) return {};
-  const std::optional<UnixMs> listed_ms =
-      HF_TRY(EarliestTimeOf(fs, checkpoints, location, location.manifest));
-  if (listed_ms && *listed_ms <= until_ms) return {};
-  std::optional<HistoryStart> start = HF_TRY(FindHistoryStart(fs, checkpoints, until_ms, location));
-  if (!start) return {};
-  if (start->time_ms <= until_ms)
-    return UseEarlierManifest(fs, std::move(start->manifest), location);
-  return MakeError(ErrorCode::kInvalidArgument,
-                   fmt::format("the requested time is earlier than the history, which begins at {} "
-                               "(Unix time {}): nothing was changed",
-                               UtcText(start->time_ms), start->time_ms / 1000));
+std::optional<LogPlace> PlaceAfter(const HistoryPoint& point,
+                                   const std::vector<HistorySegment>& segments) {
+  if (point.precedes_damage) return std::nullopt;
+  if (const std::optional<LoggedWrite>& write = point.last_write)
+    return LogPlace{segments[point.start].sources.at(write->source).path, write->offset + 1};
+  for (const HistorySegment& segment : segments | std::views::drop(point.start)) {
+    const auto log = std::ranges::find(segment.sources, false, &LogSource::base);
+    if (log != segment.sources.end()) return LogPlace{log->path, 0};
+  }
+  return std::nullopt;
 }
 
-Status GoToStartOfHistory(FileSystem& fs, CheckpointCheck& checkpoints, LogLocation& location) {
-  std::optional<HistoryStart> start = HF_TRY(FindHistoryStart(fs, checkpoints, -1, location));
-  return start ? UseEarlierManifest(fs, std::move(start->manifest), location) : Status();
+}  // namespace
+
+Result<RestorePlan> PlanRestore(FileSystem& fs, CheckConsole& console, const CheckTools& tools,
+                                const HistoryRequest& request, LogTarget& target) {
+  HistoryScan scan(fs, console, tools, target);
+  HF_TRY_STATUS(scan.Open());
+  const std::vector<HistorySegment>& segments = scan.segments();
+  Timeline timeline(request);
+  HF_TRY_STATUS(scan.Read(FirstSegmentToRead(segments, request), timeline));
+  std::optional<HistoryPoint> point = HF_TRY(timeline.Resolve());
+  if (!point) {
+    point = timeline.first_point();
+    HF_TRY_STATUS(RefuseEarlyTime(fs, tools, scan, target.location, request.unix_ms,
+                                  point->position.unix_ms));
+  }
+  const HistorySegment& segment = segments.at(point->start);
+  RestorePlan plan{*point, segment.checkpoint, PlaceAfter(*point, segments), std::nullopt};
+  if (!request.frame && !timeline.clock_steps().empty())
+    plan.clock_step = timeline.clock_steps().back();
+  if (segment.period) HF_TRY_STATUS(BeginAtPeriod(fs, *segment.period, target.location));
+  return plan;
+}
+
+Status CheckPlanIsMet(const RestorePlan& plan, const LogReader& reader) {
+  if (reader.verdict().kind == LogVerdict::Kind::kDamage ||
+      reader.next_frame() > plan.point.last_frame)
+    return {};
+  return MakeError(ErrorCode::kCorruption,
+                   fmt::format("the log ends with frame {}, but the requested time needs frame {}; "
+                               "nothing was changed: choose an earlier time",
+                               reader.next_frame() - 1, plan.point.last_frame));
 }
 
 }  // namespace holdfast::aof

@@ -1,22 +1,32 @@
-// Chooses the retained files from which an earlier time of a standalone store is restored.
+// Finds the files and the place in the log from which an earlier state of a standalone store is
+// restored.
 //
-// Each function changes a location that FindLog has returned into an ordinary location that begins
-// earlier, and whose log leads to the present. Periods with missing files are skipped. One thread
-// calls them, and they change nothing on disk.
+// One thread calls these functions, and they change nothing on disk.
 #pragma once
 
-#include "aof/check/checkpoint_check.h"
-#include "aof/read/log_recovery.h"
-#include "holdfast/clock.h"
-#include "holdfast/file_system.h"
+#include <optional>
+
+#include "aof/check/checker.h"
+#include "aof/check/log_target.h"
+#include "aof/check/timeline.h"
 
 namespace holdfast::aof {
 
-// Does nothing if the base or a checkpoint of the data set is early enough, or if there is no
-// history. Returns kInvalidArgument if the time is before the history.
-Status GoBackInHistory(FileSystem& fs, CheckpointCheck& checkpoints, UnixMs until_ms,
-                       LogLocation& location);
-// Does nothing if there is no history.
-Status GoToStartOfHistory(FileSystem& fs, CheckpointCheck& checkpoints, LogLocation& location);
+struct RestorePlan {
+  HistoryPoint point;
+  // A listed checkpoint that is newer than this one has later writes.
+  std::optional<CheckpointEntry> checkpoint;
+  std::optional<LogPlace> stop;  // There is none if the reader has to report damage.
+  std::optional<Timeline::ClockStep> clock_step;
+};
+
+// If the state is in a retained period, this changes the location of `target` into an ordinary one
+// that begins there, and whose log leads to the present. The errors are those of Timeline::Resolve,
+// and kInvalidArgument if the time is before the history.
+Result<RestorePlan> PlanRestore(FileSystem& fs, CheckConsole& console, const CheckTools& tools,
+                                const HistoryRequest& request, LogTarget& target);
+
+// Returns kCorruption if the log has ended without the writes that the plan has found.
+Status CheckPlanIsMet(const RestorePlan& plan, const LogReader& reader);
 
 }  // namespace holdfast::aof

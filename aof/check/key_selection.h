@@ -16,7 +16,7 @@ namespace holdfast::aof {
 struct KeySelection {
   std::vector<std::string> patterns;
   std::optional<int64_t> database = {};  // If it is empty, all databases are selected.
-  // A key that has expired by then is left out. Its commands would only delete a newer key.
+  // A key that has expired by then is left out.
   UnixMs now_ms = 0;
 
   bool HasName(std::string_view name) const;

@@ -150,13 +150,13 @@ Result<NodeHistory> NodeChecker::ReadHistory(const std::vector<Listed>& listed) 
     if (index >= state.base_index && index <= state.last_index)
       starts.push_back({checkpoint.position, index, checkpoint.cut_ms});
   }
-  NodeHistory history(std::move(starts), options_.until_ms());
+  NodeHistory history(std::move(starts), options_.request());
   DeletionFinder finder;
   HF_TRY_STATUS(ForEachBatch(state.base_index + 1, state.last_index, [&](LogBatch& batch) {
-    history.Add(batch);
-    if (options_.history) finder.Add(batch);
+    history.Add(batch, options_.history ? &finder : nullptr);
     return true;
   }));
+  HF_TRY_STATUS(history.Finish());
   deletions_ = finder.Finish();
   return history;
 }
@@ -208,7 +208,7 @@ bool NodeChecker::CanSalvage() const {
 Status NodeChecker::ExportSalvaged(CheckReport::Outcome& outcome) {
   HF_CHECK(salvage_after_ && history_ && location_.checkpoint);
   const uint64_t last =
-      history_->stop() ? history_->stop()->index - 1 : source_->state().last_index;
+      history_->stop() ? history_->stop()->frame - 1 : source_->state().last_index;
   const auto feed = [&](const TakeLogBatch& take) {
     return ForEachBatch(*salvage_after_ + 1, last, [&](LogBatch& batch) -> Result<bool> {
       HF_TRY_STATUS(take(batch, summary_.sources[batch.source].path));
@@ -226,16 +226,16 @@ Status NodeChecker::ExportSalvaged(CheckReport::Outcome& outcome) {
 
 Status NodeChecker::ReadEntries(uint64_t first, const NodeHistory& history) {
   const NodeState& state = source_->state();
-  const std::optional<NodeHistory::Stop>& stop = history.stop();
-  const uint64_t last = stop ? stop->index - 1 : state.last_index;
+  const std::optional<LoggedWrite>& stop = history.stop();
+  const uint64_t last = stop ? stop->frame - 1 : state.last_index;
   HF_CHECK(first > state.base_index && first <= last + 1);
   HF_TRY_STATUS(ForEachBatch(first, last, [this](LogBatch& batch) { return TakeBatch(batch); }));
   if (summary_.verdict.unsupported) return {};
   if (stop) {
-    summary_.next_frame = stop->index;
+    summary_.next_frame = stop->frame;
     summary_.has_at_option = options_.at;
-    StopAt(LogVerdict::Kind::kReachedTime, stop->segment, stop->offset,
-           fmt::format("entry {} was written after the requested time", stop->index));
+    StopAt(LogVerdict::Kind::kReachedTime, stop->source, stop->offset,
+           fmt::format("entry {} was written after the requested time", stop->frame));
   } else if (torn_) {
     StopAt(LogVerdict::Kind::kTorn, state.segments.size() - 1, state.segments.back().end,
            fmt::format("entry {} is incomplete; the node removes it when it starts", last + 1));
@@ -327,6 +327,8 @@ std::vector<std::string> NodeChecker::NodeLines() const {
   std::vector<std::string> lines = {fmt::format("{}; its log ends with term {}, entry {}", node,
                                                 state.last_term, state.last_index),
                                     history_->RangeText()};
+  for (const Timeline::ClockStep& step : history_->timeline().clock_steps())
+    lines.push_back(step.Text());
   if (options_.stats) std::ranges::move(history_->FlushLines(), std::back_inserter(lines));
   if (options_.until_ms() && !history_->stop())
     lines.emplace_back("this node has no write that is later than the requested time");
@@ -340,7 +342,7 @@ std::vector<std::string> NodeChecker::NodeLines() const {
 Result<int> NodeChecker::Conclude() {
   HF_CHECK(source_ != nullptr);
   if (options_.history && history_) {
-    PrintHistory(console_, options_, {{history_->OldestMs(), history_->NewestMs()}}, deletions_);
+    PrintHistory(console_, options_, history_->timeline(), deletions_);
     return kCheckSound;
   }
   if (options_.prints_verdict()) {

@@ -3,8 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <ranges>
-#include <span>
 #include <utility>
 
 #include "aof/check/cut_cost.h"
@@ -39,67 +37,76 @@ Status AppendEntryToBatch(const NodeEntry& entry, const std::string& file, LogBa
   return {};
 }
 
-NodeHistory::NodeHistory(std::vector<Start> starts, std::optional<UnixMs> until_ms)
-    : starts_(std::move(starts)), until_ms_(until_ms) {
+NodeHistory::NodeHistory(std::vector<Start> starts, std::optional<HistoryRequest> request)
+    : starts_(std::move(starts)), has_request_(request.has_value()), timeline_(request) {
   HF_CHECK(!starts_.empty());
 }
 
-void NodeHistory::Add(const LogBatch& batch) {
-  for (const LogFrame& frame : batch.frames) AddWrite(frame, batch.source);
+// A follower may take its snapshot much later, so a start gets the time of its newest write if the
+// log still has that write.
+void NodeHistory::PassStartsBefore(uint64_t index) {
+  for (; passed_starts_ < starts_.size() && starts_[passed_starts_].index < index;
+       ++passed_starts_) {
+    const Start& start = starts_[passed_starts_];
+    const UnixMs unix_ms = last_write_ms_ != 0 ? last_write_ms_ : start.cut_ms;
+    if (passed_starts_ == 0) {
+      timeline_.Begin(0, {unix_ms, start.index});
+    } else {
+      timeline_.PassStart(passed_starts_, unix_ms);
+    }
+  }
+}
+
+void NodeHistory::Add(const LogBatch& batch, DeletionFinder* finder) {
   for (const LogGroup& group : batch.groups) {
     HF_DCHECK(group.frame < batch.frames.size());
     const LogFrame& frame = batch.frames[group.frame];
+    PassStartsBefore(frame.number);
+    last_write_ms_ = frame.unix_ms;
+    if (passed_starts_ == 0) continue;  // The log may begin before the oldest checkpoint.
+    timeline_.Add(batch, group);
+    if (finder != nullptr) finder->Add(batch, group, timeline_.previous());
     for (const LogCommand& command : batch.Commands(group)) {
       const std::string_view name = batch.Args(command).front();
       const bool all = EqualIgnoringCase(name, "FLUSHALL");
       if (!all && !EqualIgnoringCase(name, "FLUSHDB")) continue;
       flushes_.push_back(
           {all ? "FLUSHALL" : fmt::format("FLUSHDB of database {}", command.database), frame.number,
-           frame.unix_ms});
+           frame.unix_ms, timeline_.previous()});
       if (flushes_.size() > kMostFlushesShown) flushes_.pop_front();
     }
   }
 }
 
-// The clocks of two leaders may differ, so the times can go backwards. An export is always a prefix
-// of the log, and ends before the first write that is too late.
-void NodeHistory::AddWrite(const LogFrame& frame, size_t segment) {
-  newest_ms_ = std::max(newest_ms_, frame.unix_ms);
-  if (until_ms_ && !stop_ && frame.unix_ms > *until_ms_)
-    stop_ = {.index = frame.number, .segment = segment, .offset = frame.offset};
-  while (passed_starts_ < starts_.size() && starts_[passed_starts_].index < frame.number)
-    ++passed_starts_;
-  for (Start& start : std::span(starts_).subspan(passed_starts_)) start.since_ms = newest_ms_;
+Status NodeHistory::Finish() {
+  PassStartsBefore(UINT64_MAX);
+  usable_starts_ = has_request_ ? 0 : starts_.size();
+  if (!has_request_) return {};
+  if (const std::optional<HistoryPoint> point = HF_TRY(timeline_.Resolve())) {
+    usable_starts_ = point->start + 1;
+    stop_ = point->next_write;
+    HF_CHECK(!stop_ || starts_.at(point->start).index < stop_->frame);
+  }
+  return {};
 }
 
 std::vector<NodeHistory::Start> NodeHistory::UsableStarts() const {
-  std::vector<Start> usable;
-  for (const Start& start : std::views::reverse(starts_)) {
-    if (until_ms_ && start.since_ms > *until_ms_) continue;
-    HF_CHECK(!stop_ || start.index < stop_->index);
-    usable.push_back(start);
-  }
-  return usable;
+  return {starts_.rend() - static_cast<std::ptrdiff_t>(usable_starts_), starts_.rend()};
 }
-
-UnixMs NodeHistory::OldestMs() const {
-  return std::ranges::min(starts_, {}, &Start::since_ms).since_ms;
-}
-
-UnixMs NodeHistory::NewestMs() const { return std::max(OldestMs(), newest_ms_); }
 
 std::string NodeHistory::RangeText() const {
-  return fmt::format("this node can restore the times from {} to {}", ExactTimeText(OldestMs()),
-                     ExactTimeText(NewestMs()));
+  return fmt::format("this node can restore the times from {} to {}",
+                     ExactTimeText(timeline_.earliest_ms()), ExactTimeText(timeline_.latest_ms()));
 }
 
 std::vector<std::string> NodeHistory::FlushLines() const {
   std::vector<std::string> lines;
   lines.reserve(flushes_.size());
   for (const Flush& flush : flushes_) {
-    lines.push_back(fmt::format("{} in entry {} at {}; the last time before it is {}",
-                                flush.command, flush.index, UtcText(flush.unix_ms),
-                                UnixTimeText(std::max<UnixMs>(flush.unix_ms, 1) - 1)));
+    lines.push_back(
+        fmt::format("{} in entry {} at {}; the last time before it is {}", flush.command,
+                    flush.index, UtcText(flush.unix_ms),
+                    timeline_.TextBefore(flush.before, flush.unix_ms, PresentUnixMs())));
   }
   return lines;
 }

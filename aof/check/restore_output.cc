@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "aof/check/key_export.h"
+#include "aof/check/data_sink.h"
 #include "aof/check/log_target.h"
 #include "aof/check/time_text.h"
 #include "engine/support/printable.h"
@@ -74,22 +74,34 @@ void RestoreOutput::SetLog(const LogLocation& location, const LogReader& reader)
 }
 
 Status RestoreOutput::Add(const LogBatch& batch, const std::string& file) {
+  for (const LogFrame& frame : batch.frames) {
+    if (frame.offset != LogFrame::kNotInFile && frame.unix_ms > 0) last_write_ms_ = frame.unix_ms;
+  }
   return reader_ != nullptr ? Status() : replay_.Add(batch, file);
+}
+
+// Keys that had expired by this time do not belong to the restored state. It is 0 if it is unknown.
+Result<UnixMs> RestoreOutput::RestoredTime() {
+  if (const std::optional<UnixMs> until_ms = options_.until_ms()) return *until_ms;
+  if (last_write_ms_ != 0 || checkpoint_.empty()) return last_write_ms_;
+  return HF_TRY(open_checkpoint_(workspace_.files(), checkpoint_))->cut_ms();
 }
 
 Status RestoreOutput::EndOfSource() {
   HF_CHECK(key_file_ == nullptr);
   if (reader_ != nullptr) return {};
+  const UnixMs now_ms = PresentUnixMs();
+  const UnixMs restored_ms = HF_TRY(RestoredTime());
   console_.BeginStep("Saving the result of the replay");
   checkpoint_ = HF_TRY(replay_.Finish());
   if (options_.export_directory) return {};
   HF_CHECK(!checkpoint_.empty());
   key_file_ = HF_TRY(LogExporter::Create(workspace_.files(), options_.export_path));
-  KeyExport keys(*key_file_);
+  KeyExport keys(*key_file_, {restored_ms, now_ms, options_.keep_expired});
   console_.BeginStep("Exporting the keys");
-  HF_TRY_STATUS(replay_.ReadOwnKeys(checkpoint_, options_.selection(PresentUnixMs()), keys,
+  HF_TRY_STATUS(replay_.ReadOwnKeys(checkpoint_, options_.selection(restored_ms), keys,
                                     console_.ProgressCallback()));
-  exported_keys_ = keys.keys();
+  counts_ = keys.counts();
   return {};
 }
 
@@ -99,14 +111,16 @@ Result<std::string> RestoreOutput::Finish() {
 
 Result<std::string> RestoreOutput::PublishKeys() {
   HF_CHECK(key_file_ != nullptr);
-  if (exported_keys_ == 0) {
-    return MakeError(ErrorCode::kNotFound,
-                     "nothing was exported: no key matched at that time, or all that did have "
-                     "expired since");
+  const std::string expired = ExpiredSinceText(counts_, options_.keep_expired);
+  if (counts_.keys == 0) {
+    return MakeError(
+        ErrorCode::kNotFound,
+        "nothing was exported: " + (expired.empty() ? "no key matched at that time" : expired));
   }
+  if (!expired.empty()) PrintRemark(console_, options_, expired);
   HF_TRY_STATUS(key_file_->Finish());
   return fmt::format("exported {0} {1} to {2}; load the file with: redis-cli --pipe < {2}",
-                     exported_keys_, exported_keys_ == 1 ? "key" : "keys",
+                     counts_.keys, counts_.keys == 1 ? "key" : "keys",
                      Printable(options_.export_path));
 }
 

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "aof/check/checker.h"
+#include "aof/check/key_export.h"
 #include "aof/check/log_export.h"
 #include "aof/check/restore_workspace.h"
 
@@ -33,6 +34,7 @@ class RestoreOutput {
   Result<std::string> Finish();
 
  private:
+  Result<UnixMs> RestoredTime();
   Result<std::string> PublishKeys();
   Result<std::string> WriteDirectory();
   Status CopyLog(const std::string& directory, const std::string& name, Manifest& manifest);
@@ -47,7 +49,8 @@ class RestoreOutput {
   const LogLocation* location_ = nullptr;
   const LogReader* reader_ = nullptr;
   std::unique_ptr<LogExporter> key_file_;
-  uint64_t exported_keys_ = 0;
+  KeyExport::Counts counts_;
+  UnixMs last_write_ms_ = 0;
 };
 
 }  // namespace holdfast::aof

@@ -28,6 +28,9 @@ class TimeScanner {
   explicit TimeScanner(std::string_view text) : rest_(text) { Advance(0); }
 
   bool AtEnd() const { return rest_.empty(); }
+  size_t DigitsAhead() const {
+    return std::min(rest_.find_first_not_of(kDigitsOfTime), rest_.size());
+  }
   bool Skip(std::string_view word) {
     if (!rest_.starts_with(word)) return false;
     Advance(word.size());
@@ -41,8 +44,7 @@ class TimeScanner {
   // Returns -1 if there are too few digits.
   int Number(size_t least_digits, size_t most_digits) {
     HF_DCHECK(least_digits > 0 && most_digits <= 9);
-    const size_t digits =
-        std::min({rest_.find_first_not_of(kDigitsOfTime), rest_.size(), most_digits});
+    const size_t digits = std::min(DigitsAhead(), most_digits);
     if (digits < least_digits) return -1;
     int number = 0;
     for (const char digit : rest_.substr(0, digits)) number = 10 * number + (digit - '0');
@@ -97,9 +99,47 @@ struct CalendarTime {
   int second = 0;
   int ms = 999;
   std::optional<int> zone_seconds;  // The local zone has none.
+  std::string_view local_zone_name;
 };
 
+// Returns 0 if no name of a month follows.
+int ScanMonthName(TimeScanner& in) {
+  constexpr std::string_view kMonths[] = {"jan", "feb", "mar", "apr", "may", "jun",
+                                          "jul", "aug", "sep", "oct", "nov", "dec"};
+  for (int month = 0; month < std::ssize(kMonths); ++month) {
+    if (in.Skip(kMonths[month])) return month + 1;
+  }
+  return 0;
+}
+
+// Reads "02 Jan 2027", as the server logs it. The command `date` puts the day of the week first,
+// and may put the year last, as in "Sat Jan  2 17:50:32 UTC 2027". The year is 0 then.
+bool ScanDateWithMonthName(TimeScanner& in, CalendarTime& written) {
+  TimeScanner ahead = in;
+  for (const std::string_view day : {"mon", "tue", "wed", "thu", "fri", "sat", "sun"}) {
+    if (ahead.Skip(day)) ahead.Skip(",");
+  }
+  int day = ahead.Number(1, 2);
+  const int month = ScanMonthName(ahead);
+  if (day < 0) day = ahead.Number(1, 2);
+  if (month == 0 || day < 0) return false;
+  written.date = std::chrono::year(std::max(ahead.Number(4, 4), 0)) / month / day;
+  in = ahead;
+  return true;
+}
+
+bool ScanFinalYear(TimeScanner& in, CalendarTime& written) {
+  if (!written.date) return true;
+  if (written.date->year() == std::chrono::year(0)) {
+    const int year = in.Number(4, 4);
+    if (year < 0) return false;
+    written.date = std::chrono::year(year) / written.date->month() / written.date->day();
+  }
+  return written.date->ok();
+}
+
 bool ScanCalendarDate(TimeScanner& in, CalendarTime& written) {
+  if (ScanDateWithMonthName(in, written)) return true;
   if (in.Skip("yesterday")) written.days_ago = 1;
   if (written.days_ago > 0 || in.Skip("today")) return true;
   const int year = in.Number(4, 4);
@@ -127,13 +167,15 @@ bool ScanTimeOfDay(TimeScanner& in, CalendarTime& written) {
          written.hour < 24 && written.minute < 60 && written.second < 60;
 }
 
-// Abbreviations other than these are refused, because many of them stand for several zones.
+// Abbreviations other than these and those of the local zone are refused, because many of them
+// stand for several zones.
 bool ScanTimeZone(TimeScanner& in, CalendarTime& written) {
   if (in.Skip("utc") || in.Skip("gmt") || in.Skip("z")) written.zone_seconds = 0;
+  if (!written.zone_seconds) written.local_zone_name = in.Run("abcdefghijklmnopqrstuvwxyz");
   const bool west = in.Skip("-");
   if (!west && !in.Skip("+")) return true;
   const int hours = in.Number(1, 2);
-  const int minutes = in.Skip(":") || !in.AtEnd() ? in.Number(2, 2) : 0;
+  const int minutes = in.Skip(":") || in.DigitsAhead() == 2 ? in.Number(2, 2) : 0;
   written.zone_seconds = (west ? -60 : 60) * (hours * 60 + minutes);
   return hours >= 0 && hours <= 14 && minutes >= 0 && minutes < 60;
 }
@@ -145,7 +187,13 @@ int64_t LocalZoneSeconds(time_t unix_seconds) {
   return ::localtime_r(&unix_seconds, &fields) != nullptr ? fields.tm_gmtoff : 0;
 }
 
-// Returns nothing for a local time that a change of the clocks has skipped or repeated.
+std::string LocalZoneName(time_t unix_seconds) {
+  tm fields{};
+  return ::localtime_r(&unix_seconds, &fields) != nullptr ? InLowerCase(fields.tm_zone) : "";
+}
+
+// Returns 0 if the name of the zone is not that of the local one at that time, and nothing for a
+// local time that a change of the clocks has skipped or repeated.
 std::optional<UnixMs> ResolveCalendarTime(const CalendarTime& written, UnixMs now_ms) {
   constexpr int64_t kDay = 86400;
   const int64_t now = now_ms / 1000;
@@ -156,6 +204,14 @@ std::optional<UnixMs> ResolveCalendarTime(const CalendarTime& written, UnixMs no
   if (written.zone_seconds) return (wall - *written.zone_seconds) * 1000 + written.ms;
   const int64_t before = LocalZoneSeconds(wall - kDay);
   const int64_t after = LocalZoneSeconds(wall + kDay);
+  if (!written.local_zone_name.empty()) {
+    for (const int64_t zone : {before, after}) {
+      if (LocalZoneSeconds(wall - zone) == zone &&
+          LocalZoneName(wall - zone) == written.local_zone_name)
+        return (wall - zone) * 1000 + written.ms;
+    }
+    return 0;
+  }
   const bool is_before = LocalZoneSeconds(wall - before) == before;
   if (before != after && is_before == (LocalZoneSeconds(wall - after) == after))
     return std::nullopt;
@@ -176,7 +232,7 @@ Result<UnixMs> ParseTimeText(std::string_view text, UnixMs now_ms) {
   if (const auto unix_ms = ScanTimeAgo(in, now_ms)) return *unix_ms;
   CalendarTime written;
   if (ScanCalendarDate(in, written) && ScanTimeOfDay(in, written) && ScanTimeZone(in, written) &&
-      in.AtEnd()) {
+      ScanFinalYear(in, written) && in.AtEnd()) {
     const std::optional<UnixMs> unix_ms = ResolveCalendarTime(written, now_ms);
     if (!unix_ms) {
       return MakeError(ErrorCode::kInvalidArgument,

@@ -28,11 +28,19 @@ LogReader::LogReader(FileSystem& file_system, std::vector<LogSource> sources,
       sources_(std::move(sources)),
       options_(std::move(options)),
       states_(sources_.size()),
+      stop_source_(sources_.size()),
       next_frame_(options_.first_frame) {
   HF_CHECK(options_.piece_bytes >= kMaxAnnotationBytes && options_.first_frame >= 1);
   for (size_t i = 1; i < sources_.size(); ++i) {
     HF_CHECK(!sources_[i].base && (sources_[i - 1].listed || !sources_[i].listed));
   }
+  for (size_t i = 0; options_.stop && i < sources_.size(); ++i) {
+    if (sources_[i].path == options_.stop->path) stop_source_ = i;
+  }
+}
+
+bool LogReader::HasReachedStop() const {
+  return source_ > stop_source_ || (source_ == stop_source_ && offset_ >= options_.stop->offset);
 }
 
 LogReader::~LogReader() = default;
@@ -67,7 +75,7 @@ Status LogReader::OpenSource() {
   offset_ = 0;
   wanted_ = 0;
   plain_database_ = 0;
-  plain_ms_ = 0;
+  plain_ms_ = next_write_ms_ = 0;
   after_plain_ = false;
   file_has_new_frames_ = false;
   repeated_.clear();
@@ -280,6 +288,7 @@ Result<LogReader::Step> LogReader::ParseFrame(std::string_view text, LogBatch& b
   const auto parsed = ParseFrameHeader(text, state().id);
   if (!parsed) return FrameFails(parsed.error().message);
   const FrameHeader& header = parsed->header;
+  if (header.number == expected_) next_write_ms_ = header.unix_ms;
   const auto total = CheckedAdd<uint64_t>(parsed->line_bytes, header.bytes);
   if (!total || *total > state().size - offset_) {
     return FrameFails(fmt::format("frame {} extends past the end of the file", header.number));
@@ -287,7 +296,7 @@ Result<LogReader::Step> LogReader::ParseFrame(std::string_view text, LogBatch& b
   // A base is written after its cut: its times say nothing about what it holds. A closing frame
   // holds nothing.
   const bool timed = !source().base && header.bytes > 0;
-  if (options_.until_ms && timed && header.unix_ms > *options_.until_ms) {
+  if (timed && HasReachedStop()) {
     Stop(LogVerdict::Kind::kReachedTime,
          fmt::format("frame {} was written after the requested time", header.number));
     return Step::kStopped;
@@ -347,6 +356,7 @@ Result<LogReader::Step> LogReader::TakeFrame(const FrameHeader& header, std::str
   expected_ = header.number + 1;
   if (!source().base) next_frame_ = expected_;
   term_ = header.term;
+  next_write_ms_ = 0;
   plain_database_ = 0;
   after_plain_ = false;
   file_has_new_frames_ = true;
@@ -468,12 +478,12 @@ Result<LogReader::Step> LogReader::ParseLine(std::string_view text, LogBatch& ba
     const auto seconds = ParseInteger(line.substr(kTimestamp.size()));
     const auto ms = seconds ? CheckedMul<int64_t>(*seconds, 1000) : std::nullopt;
     if (!ms || *ms < 0) return PlainFails(offset_, false, "a #TS: line has no valid time");
-    if (options_.until_ms && *ms > *options_.until_ms) {
+    if (HasReachedStop()) {
       Stop(LogVerdict::Kind::kReachedTime,
            fmt::format("#TS:{} is after the requested time", *seconds));
       return Step::kStopped;
     }
-    plain_ms_ = *ms;
+    plain_ms_ = next_write_ms_ = *ms;
     if (!batch.frames.empty() && batch.frames.back().number == 0) {
       batch.frames.push_back({0, 0, plain_ms_, offset_});
     }

@@ -44,9 +44,15 @@ struct LogSource {
 using CommandScreen =
     std::function<Result<std::string>(std::span<const std::string_view> args, bool of_preamble)>;
 
+struct LogPlace {
+  std::string path;  // This is the path of a source.
+  uint64_t offset = 0;
+};
+
 struct LogReadOptions {
-  uint64_t first_frame = 1;             // the number that the first incremental frame must have
-  std::optional<UnixMs> until_ms = {};  // stop before the first frame or #TS: line that is later
+  uint64_t first_frame = 1;  // the number that the first incremental frame must have
+  // Reading stops before the first frame with writes, or #TS: line, at or after this place.
+  std::optional<LogPlace> stop = {};
   size_t piece_bytes = size_t{1} << 20;
   PreambleOpener open_preamble = {};  // null: a file that BeginsPreamble is kUnsupported
   // If set, reading stops before the group or frame of a command that it refuses. A preamble cannot
@@ -75,7 +81,7 @@ struct LogVerdict {
     kSound,
     kTorn,         // what a power cut or kill can leave at the end: cut it
     kDamage,       // what only damage can leave: refuse
-    kReachedTime,  // options.until_ms: later groups begin here
+    kReachedTime,  // options.stop: later groups begin here
   };
   Kind kind = Kind::kSound;
   size_t source = 0;
@@ -86,6 +92,7 @@ struct LogVerdict {
   uint64_t bytes = 0;  // from there to the end of the file
   std::string reason;
   bool unsupported = false;  // with kDamage: the bytes are intact, but options.screen refused them
+  UnixMs unix_ms = 0;        // The first write that was not read has this time, if it is not 0.
   // "damage in FILE at offset N: REASON"
   std::string Text() const;
 };
@@ -160,6 +167,7 @@ class LogReader {
   Result<bool> CommandsFollow(uint64_t from);
   Result<bool> CutBeforeZeros(uint64_t from);
   bool HasListedSuccessor() const;
+  bool HasReachedStop() const;
   void Stop(LogVerdict::Kind kind, std::string reason);
 
   const LogSource& source() const { return sources_[source_]; }
@@ -169,6 +177,7 @@ class LogReader {
   const std::vector<LogSource> sources_;
   const LogReadOptions options_;
   std::vector<LogSourceState> states_;
+  size_t stop_source_;  // It is the number of sources if there is no stop.
   LogVerdict verdict_;
   bool stopped_ = false;
 
@@ -181,6 +190,7 @@ class LogReader {
   uint64_t wanted_ = 0;                 // so many are needed from there on
   uint32_t plain_database_ = 0;
   UnixMs plain_ms_ = 0;
+  UnixMs next_write_ms_ = 0;  // It is 0 if the time of the write at offset_ is not known.
   bool after_plain_ = false;  // what stands before offset_ was written by Redis
 
   uint64_t expected_ = 1;    // the number of the next frame in this file

@@ -418,6 +418,8 @@ Status RemoveTemporaryFiles(FileSystem& fs, const std::string& directory,
 
 Status RemoveCheckpointDirectory(FileSystem& fs, const std::string& path) {
   if (!HF_TRY(fs.Exists(path))) return {};
+  // Without its metadata, the rest does not pass for a damaged checkpoint.
+  static_cast<void>(fs.Unlink(JoinPath(path, kCheckpointFile)));
   for (const std::string& name : HF_TRY(fs.List(path)))
     HF_TRY_STATUS(fs.Unlink(JoinPath(path, name)));
   return fs.RemoveDirectory(path);

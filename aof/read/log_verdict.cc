@@ -39,6 +39,7 @@ void LogReader::Stop(LogVerdict::Kind kind, std::string reason) {
   stopped_ = true;
   verdict_ = {
       kind, source_, source().path, state().end, state().size - state().end, std::move(reason)};
+  verdict_.unix_ms = next_write_ms_;
 }
 
 bool LogReader::HasListedSuccessor() const {

@@ -248,7 +248,8 @@ inline constexpr ConfigRow kRows[] = {
          "`yes` the default."),
     Text("redis-version", "", kDefaultRedisVersion, kImmutable,
          "The version of Redis that INFO, HELLO and scripts report.", ConfigRule::kVersion),
-    Bool("appendonly", "", true, kNotLoading, "Record every write in the append-only file (AOF)."),
+    Bool("appendonly", "", true, kNotLoading | kKeptIfSet,
+         "Record every write in the append-only file (AOF)."),
     Text("appendfilename", "", "appendonly.aof", kImmutable,
          "Prefix of the names of the AOF files.", ConfigRule::kFileNameNeeded),
     Text("appenddirname", "", "appendonlydir", kImmutable,
@@ -272,6 +273,10 @@ inline constexpr ConfigRow kRows[] = {
     Bool("aof-load-truncated", "", true, 0,
          "If the AOF ends with an incomplete write, truncate it at startup instead of refusing to "
          "start."),
+    Memory("aof-load-corrupt-tail-max-size", "", 0, 0, 0,
+           "If the last file of the AOF is damaged at most this many bytes before its end, "
+           "truncate it there at startup instead of refusing to start. The removed bytes are kept "
+           "in a side file. 0 always refuses."),
     Bool("aof-use-rdb-preamble", "", true, kInert,
          "Redis: base files in RDB form; here they are RESP"),
     Bool("aof-timestamp-enabled", "", false, kInert,
@@ -296,6 +301,9 @@ inline constexpr ConfigRow kRows[] = {
          "a data set yet."),
     Bool("import-when-empty", "", false, kImmutable,
          "If `dir` already contains a data set, start with it and ignore `import`."),
+    Bool("skip-unsupported-types", "", false, 0,
+         "Let an import, the load of an RDB file or a full synchronization leave out the keys of "
+         "types that Holdfast lacks, and list them in the log. Otherwise such a key is refused."),
     Bool("rdbcompression", "", true, 0, "Compress the values that DUMP returns."),
     Bool("rdbchecksum", "", true, kImmutable | kInert, "checksum in RDB files"),
     Bool("rdb-save-incremental-fsync", "", true, kInert, "sync an RDB file piece by piece"),
@@ -307,10 +315,12 @@ inline constexpr ConfigRow kRows[] = {
     Bool("stop-writes-on-bgsave-error", "", true, 0,
          "Refuse writes after a snapshot has failed, if `save` is not empty."),
     Int("snapshot-keep", "", 1, 10000, 1, 0, "Number of checkpoints to keep for restoring."),
-    List("history-keep", "", "3600", 0, ConfigRule::kHistoryKeep,
+    List("history-keep", "", "3600", kKeptIfSet, ConfigRule::kHistoryKeep,
          "Seconds of history that automatic snapshots and AOF rewrites keep for restoring, if the "
          "disk has room. With `always` after the number, a client's SAVE, BGSAVE, BGREWRITEAOF or "
-         "COMPACT keeps it too. 0 keeps none."),
+         "COMPACT keeps it too. 0 keeps none. With `redis-compatible`, SAVE and BGSAVE keep it "
+         "unless "
+         "you set this parameter."),
     // Memory and the cold tier
     Scalar("maxmemory", ConfigKind::kMemoryOrPercent, ConfigRule::kOfMachine, -100, LLONG_MAX, 0,
            {}, 0,

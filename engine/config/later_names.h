@@ -22,7 +22,6 @@ inline constexpr LaterName kLaterNames[] = {
     {"server-cpulist", "server_cpulist"},
 
     {"active-defrag-cycle-us", ""},
-    {"aof-load-corrupt-tail-max-size", ""},
     {"array-slice-size", ""},
     {"array-sparse-kmax", ""},
     {"array-sparse-kmin", ""},

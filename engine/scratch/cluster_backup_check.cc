@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "aof/check/check_report.h"
+#include "aof/check/data_sink.h"
 #include "aof/check/key_export.h"
 #include "aof/check/time_text.h"
 #include "engine/scratch/cluster_backup.h"
@@ -77,15 +78,25 @@ Status ExportPartsAsCommands(FileSystem& files, std::span<const std::string> che
       HF_TRY_STATUS(out->AddCommand(0, load));
     }
   }
-  const aof::KeySelection selection = options.selection(aof::PresentUnixMs());
-  aof::KeyExport keys(*out);
+  UnixMs backup_ms = INT64_MAX;
+  for (const std::string& checkpoint : checkpoints) {
+    const auto metadata =
+        HF_TRY(snapshot::ReadCheckpoint(files, checkpoint, snapshot::TableChecks::kNone));
+    backup_ms = std::min(backup_ms, metadata.cut_ms);
+  }
+  const aof::KeySelection selection = options.selection(backup_ms);
+  aof::KeyExport keys(*out, {backup_ms, aof::PresentUnixMs(), options.keep_expired});
   ScratchReplay reader(files, /*in_place=*/false);
   for (size_t i = 0; i < checkpoints.size(); ++i) {
     console.BeginStep(fmt::format("Exporting part {} of {}", i + 1, checkpoints.size()));
     HF_TRY_STATUS(reader.ReadOwnKeys(checkpoints[i], selection, keys, console.ProgressCallback()));
   }
-  if (selects_keys && keys.keys() == 0)
-    return MakeError(ErrorCode::kNotFound, "nothing was exported: no key matches");
+  const std::string expired = aof::ExpiredSinceText(keys.counts(), options.keep_expired);
+  if (selects_keys && keys.counts().keys == 0) {
+    return MakeError(ErrorCode::kNotFound,
+                     "nothing was exported: " + (expired.empty() ? "no key matches" : expired));
+  }
+  if (!expired.empty()) aof::PrintRemark(console, options, expired);
   return out->Finish();
 }
 

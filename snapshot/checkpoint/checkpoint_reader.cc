@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <functional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -322,6 +324,25 @@ Status CheckpointReader::Read(aof::CheckpointVisitor& visitor, const Progress& p
   Meter second_meter(progress, {.rows = keys(), .row_bytes = table_bytes_}, rows_->values);
   NoVisitor nobody;
   return ReadAllRows(nobody, {.take = {}, .meter = &second_meter});
+}
+
+Status CheckpointReader::VerifyOwnTables(const std::string& verified_path,
+                                         const Progress& progress) {
+  uint64_t done_bytes = 0;
+  for (const CheckpointFileEntry& entry : metadata_.files) {
+    if (!entry.name.ends_with(kTableEnd)) continue;
+    done_bytes += entry.bytes;
+    const std::string table = aof::JoinPath(path_, entry.name);
+    std::error_code ignored;
+    if (!verified_path.empty() &&
+        std::filesystem::equivalent(table, aof::JoinPath(verified_path, entry.name), ignored))
+      continue;
+    HF_TRY_STATUS(OpenRows());
+    if (Status read = rows_->database->VerifyTable(table); !read)
+      return Wrong(std::move(read).error());
+    HF_TRY_STATUS(progress(done_bytes, table_bytes_));
+  }
+  return {};
 }
 
 Status CheckpointReader::ReadAllRows(aof::CheckpointVisitor& visitor, Walk walk) {

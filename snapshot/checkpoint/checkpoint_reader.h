@@ -59,6 +59,7 @@ class CheckpointReader final : public aof::CheckpointSource {
   Status CheckCopies() const override;
   Status CheckTableEnds() override;
   Status Read(aof::CheckpointVisitor& visitor, const Progress& progress) override;
+  Status VerifyOwnTables(const std::string& verified_path, const Progress& progress) override;
 
   const CheckpointMetadata& metadata() const { return metadata_; }
   // Read and ReadStored refuse a checkpoint that has damaged keys. After this they leave them out.

@@ -185,7 +185,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Contents contents = ReadAll(whole);
   LogReader pieces(disk, sources, {.piece_bytes = kMaxAnnotationBytes});
   HF_CHECK(ReadAll(pieces) == contents);
-  LogReader timed(disk, sources, {.until_ms = 1003});
+  LogReader timed(disk, sources,
+                  {.stop = LogPlace{sources.empty() ? "" : sources.back().path, 100}});
   HF_CHECK(ReadAll(timed).commands.size() <= contents.commands.size());
   if (!whole.states().empty() && contents.verdict.find("does not read") == std::string::npos &&
       contents.verdict.find("this program reads") == std::string::npos) {

@@ -139,10 +139,11 @@ TEST(CheckpointLogTest, ALogThatACheckpointReplacedIsRemoved) {
 }
 
 // As aof-check --truncate-to-timestamp does it.
-Result<LogEnd> CutAt(SimulatedFileSystem& disk, size_t checkpoint, UnixMs until_ms) {
+Result<LogEnd> CutAt(SimulatedFileSystem& disk, size_t checkpoint, const std::string& file) {
   const LogLocation location = Since(disk, checkpoint);
   const auto first_frame = static_cast<uint64_t>(location.checkpoint->sequence) + 9;
-  LogReader reader(disk, location.sources, {.first_frame = first_frame, .until_ms = until_ms});
+  LogReader reader(disk, location.sources,
+                   {.first_frame = first_frame, .stop = LogPlace{Path(file), 0}});
   EXPECT_EQ(Drain(reader).verdict.kind, Kind::kReachedTime);
   return CutBack(disk, reader, location);
 }
@@ -150,7 +151,7 @@ Result<LogEnd> CutAt(SimulatedFileSystem& disk, size_t checkpoint, UnixMs until_
 TEST(CheckpointLogTest, ACutBackTakesNewerCheckpointsAlong) {
   SimulatedFileSystem disk;
   Manifest expected = PutLog(disk);
-  const auto end = CutAt(disk, 0, 12500);
+  const auto end = CutAt(disk, 0, "a.4.incr.aof");
   ASSERT_TRUE(end) << end.error().message;
   EXPECT_EQ(end->next_frame, 13);
   EXPECT_EQ(end->side_files.size(), 2);
@@ -169,7 +170,7 @@ TEST(CheckpointLogTest, ACutBackBehindACheckpointKeepsOlderOnes) {
   SimulatedFileSystem disk;
   const Manifest before = PutLog(disk);
   const auto older = disk.Contents(Path("a.4.incr.aof"));
-  const auto end = CutAt(disk, 2, 13500);
+  const auto end = CutAt(disk, 2, "a.5.incr.aof");
   ASSERT_TRUE(end) << end.error().message;
   EXPECT_EQ(end->next_frame, 14);
   EXPECT_EQ(LocateLog(disk, "d", "log", "a")->manifest, before);
@@ -180,7 +181,7 @@ TEST(CheckpointLogTest, CutsOfACutBackComeToTheSameEnd) {
   SimulatedFileSystem disk;
   PutLog(disk);
   const size_t start = disk.operations();
-  ASSERT_TRUE(CutAt(disk, 0, 12500));
+  ASSERT_TRUE(CutAt(disk, 0, "a.4.incr.aof"));
   for (size_t n = start; n <= disk.operations(); ++n) {
     for (uint64_t seed = 0; seed < 20; ++seed) {
       const auto after = disk.AfterPowerCut({.operation = n,

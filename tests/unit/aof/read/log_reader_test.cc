@@ -246,8 +246,10 @@ TEST(LogReaderTest, AClosingFrameHoldsNothingAndSaysThatAllIsSynced) {
 TEST(LogReaderTest, TheTimeOfAClosingFrameIsNoLimit) {
   const std::string closed =
       FileHeaderLine(kId) + FrameText(kId, 1, kSetA, 0, 1000) + FrameText(kId, 2, "", 1, 9000);
-  EXPECT_EQ(ReadOne(closed, {.until_ms = 5000}).verdict.kind, Kind::kSound);
-  const LogContents log = ReadOne(closed + FrameText(kId, 3, kSetB, 2, 10'000), {.until_ms = 5000});
+  EXPECT_EQ(ReadOne(closed, {.stop = LogPlace{"f", kFileHeaderBytes + 1}}).verdict.kind,
+            Kind::kSound);
+  const LogContents log = ReadOne(closed + FrameText(kId, 3, kSetB, 2, 10'000),
+                                  {.stop = LogPlace{"f", kFileHeaderBytes + 1}});
   EXPECT_EQ(log.verdict.kind, Kind::kReachedTime);
   EXPECT_EQ(log.verdict.offset, closed.size());
   EXPECT_EQ(log.groups, Groups{"0:SET a 1"});
@@ -386,15 +388,17 @@ TEST(LogReaderTest, RdbIsNamed) {
   EXPECT_NE(log.error.find("f is an RDB file"), std::string::npos);
 }
 
-TEST(LogReaderTest, StopsBeforeATime) {
+TEST(LogReaderTest, StopsAtAPlace) {
   const std::string text =
       FileHeaderLine(kId) + FrameText(kId, 1, kSetA, 0, 5000) + FrameText(kId, 2, kSetB, 0, 6000);
-  const LogContents log = ReadOne(text, {.until_ms = 5999});
+  const LogContents log = ReadOne(text, {.stop = LogPlace{"f", kFileHeaderBytes + 1}});
   EXPECT_EQ(log.verdict.kind, Kind::kReachedTime);
   EXPECT_EQ(log.groups.size(), 1U);
   EXPECT_EQ(log.verdict.offset, text.size() - FrameText(kId, 2, kSetB, 0, 6000).size());
-  EXPECT_EQ(ReadOne(text, {.until_ms = 6000}).verdict.kind, Kind::kSound);
-  const LogContents plain = ReadOne("#TS:5\r\n" + kSetA + "#TS:6\r\n" + kSetB, {.until_ms = 5000});
+  EXPECT_EQ(ReadOne(text, {.stop = LogPlace{"f", log.verdict.offset + 1}}).verdict.kind,
+            Kind::kSound);
+  const LogContents plain =
+      ReadOne("#TS:5\r\n" + kSetA + "#TS:6\r\n" + kSetB, {.stop = LogPlace{"f", 1}});
   EXPECT_EQ(plain.groups.size(), 1U);
   EXPECT_EQ(plain.verdict.kind, Kind::kReachedTime);
 }

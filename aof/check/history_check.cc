@@ -4,7 +4,6 @@
 #include <span>
 #include <utility>
 
-#include "aof/check/manifest_rebuild.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {

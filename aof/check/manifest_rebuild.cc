@@ -346,14 +346,6 @@ class ManifestBuilder {
 
 }  // namespace
 
-Result<std::string> SetAsideAsUnlisted(FileSystem& fs, const std::string& path) {
-  std::string aside = path + ".unlisted";
-  for (int number = 2; HF_TRY(fs.Exists(aside)); ++number)
-    aside = fmt::format("{}.unlisted-{}", path, number);
-  HF_TRY_STATUS(fs.Rename(path, aside));
-  return aside;
-}
-
 Result<RebuiltManifest> RebuildManifest(FileSystem& fs, const std::string& directory,
                                         const std::string& append_filename,
                                         const CheckpointOpener& checkpoints) {

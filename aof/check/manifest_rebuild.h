@@ -34,8 +34,4 @@ Result<RebuiltManifest> RebuildManifest(FileSystem& fs, const std::string& direc
 Result<std::vector<std::string>> InstallManifest(FileSystem& fs, const std::string& path,
                                                  const RebuiltManifest& rebuilt);
 
-// Gives a file an unused name that ends with .unlisted, and returns it. The caller syncs the
-// directory.
-Result<std::string> SetAsideAsUnlisted(FileSystem& fs, const std::string& path);
-
 }  // namespace holdfast::aof

@@ -20,6 +20,15 @@ constexpr size_t kMaxUnsyncedFrames = 1 << 20;
 constexpr std::string_view kTimestamp = "#TS:";
 constexpr std::string_view kFileHeaderStart = "#HF:v=";
 
+// `redis-cli --rdb -` cannot remove the 40 hex digits with which the server ends the transfer.
+Result<bool> IsTransferMark(File& file, uint64_t from, uint64_t to) {
+  std::array<char, 40> mark{};
+  if (to - from != mark.size()) return false;
+  const std::string_view text(mark.data(), HF_TRY(file.ReadAt(from, mark)));
+  return text.size() == mark.size() &&
+         text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
 }  // namespace
 
 LogReader::LogReader(FileSystem& file_system, std::vector<LogSource> sources,
@@ -172,6 +181,7 @@ Result<bool> LogReader::ReadPreamble(LogBatch& batch) {
     return true;
   }
   // Only now its checksum is known to be right. Commands may follow.
+  if (HF_TRY(IsTransferMark(*file_, offset_, state().size))) offset_ = state().size;
   state().end = offset_;
   preamble_.reset();
   return false;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "aof/read/log_history.h"
 #include "aof/read/salvage_files.h"
 #include "aof/read/single_file.h"
 #include "holdfast/check.h"
@@ -61,6 +62,27 @@ Status ForEachPiece(File& file, uint64_t from, uint64_t to, Take take) {
   return {};
 }
 
+bool HasDamagedEnd(const LogReader& reader) {
+  const LogVerdict& verdict = reader.verdict();
+  if (verdict.kind != LogVerdict::Kind::kDamage || !CheckCuttable(reader)) return false;
+  const std::vector<LogSource>& sources = reader.sources();
+  const LogSourceState& state = reader.states()[verdict.source];
+  const bool is_last = verdict.source + 1 == sources.size() || !sources[verdict.source + 1].listed;
+  return is_last && state.present && (state.end > 0 || !sources[verdict.source].id);
+}
+
+// A writer lists its first file before it writes a frame to it. A file with writes that follows no
+// listed file of a writer therefore belongs to a log whose manifest was replaced.
+Result<bool> IsOfReplacedLog(FileSystem& fs, const std::vector<LogSource>& before,
+                             const std::string& path) {
+  if (!before.empty() && !before.back().base && (before.back().id || !before.back().listed))
+    return false;
+  const Result<LogFileFacts> facts = ReadLogFileFacts(fs, path);
+  if (facts) return facts->has_writes && facts->first_frame_ms != 0;
+  if (facts.error().code == ErrorCode::kNotFound) return false;
+  return std::unexpected(facts.error());
+}
+
 class EndCutter {
  public:
   // `location` for CutBack only.
@@ -74,7 +96,8 @@ class EndCutter {
   Result<LogEnd> Cut() {
     const LogVerdict& verdict = reader_.verdict();
     stopped_ = verdict.kind != LogVerdict::Kind::kSound;
-    HF_CHECK(!stopped_ || location_ != nullptr || verdict.kind == LogVerdict::Kind::kTorn);
+    HF_CHECK(!stopped_ || location_ != nullptr || verdict.kind == LogVerdict::Kind::kTorn ||
+             HasDamagedEnd(reader_));
     behind_last_ = stopped_ ? verdict.source + 1 : sources_.size();
     if (location_ != nullptr) HF_TRY_STATUS(CheckSomethingIsLeft());
     if (stopped_) HF_TRY_STATUS(SaveRest());
@@ -311,6 +334,7 @@ Result<std::vector<LogSource>> SourcesOf(FileSystem& fs, const Manifest& manifes
     std::string path = JoinPath(directory, IncrementalFileName(append_filename, ++sequence));
     const bool listed = std::ranges::find(sources, path, &LogSource::path) != sources.end();
     if (listed || !HF_TRY(fs.Exists(path))) break;
+    if (HF_TRY(IsOfReplacedLog(fs, sources, path))) break;
     sources.push_back({std::move(path), false, false, std::nullopt});
   }
   return sources;
@@ -344,6 +368,24 @@ Result<LogLocation> LocateLog(FileSystem& fs, const std::string& data_directory,
       HF_TRY(FindSingleFile(fs, data_directory, location.directory, append_filename));
   if (single) location.sources.push_back({*single, false, true, std::nullopt});
   return location;
+}
+
+Result<std::optional<uint64_t>> SizeOfDamagedEnd(FileSystem& fs, const LogReader& reader) {
+  if (!HasDamagedEnd(reader)) return std::nullopt;
+  uint64_t bytes = 0;
+  for (size_t i = reader.verdict().source; i < reader.sources().size(); ++i) {
+    const auto file = HF_TRY(fs.Open(reader.sources()[i].path, {}));
+    const uint64_t size = HF_TRY(file->Size());
+    const uint64_t from = reader.states()[i].end;
+    uint64_t end = from;
+    HF_TRY_STATUS(ForEachPiece(*file, from, size, [&end](std::string_view piece, uint64_t at) {
+      if (const size_t last = piece.find_last_not_of('\0'); last != std::string_view::npos)
+        end = at + last + 1;
+      return Status();
+    }));
+    bytes += end - from;
+  }
+  return bytes;
 }
 
 Result<LogEnd> CutTornEnd(FileSystem& fs, const LogReader& reader) {
@@ -406,6 +448,14 @@ Result<std::string> SaveSideFile(FileSystem& fs, const std::string& path, std::s
   return copy_path;
 }
 
+Result<std::string> SetAsideAsUnlisted(FileSystem& fs, const std::string& path) {
+  std::string aside = path + ".unlisted";
+  for (int number = 2; HF_TRY(fs.Exists(aside)); ++number)
+    aside = fmt::format("{}.unlisted-{}", path, number);
+  HF_TRY_STATUS(fs.Rename(path, aside));
+  return aside;
+}
+
 Status RemoveTemporaryFiles(FileSystem& fs, const std::string& directory,
                             const std::string& append_filename) {
   const std::string prefix = "temp-" + append_filename;
@@ -438,7 +488,7 @@ Result<int64_t> NewestSequence(FileSystem& fs, const std::string& directory,
 
 Result<std::vector<std::string>> RemoveSupersededFiles(FileSystem& fs, const std::string& directory,
                                                        const std::string& append_filename,
-                                                       const Manifest& manifest) {
+                                                       const Manifest& manifest, bool is_foreign) {
   for (const LogFileEntry& old : manifest.history)
     static_cast<void>(fs.Unlink(JoinPath(directory, old.name)));
   const std::vector<LogFileEntry> retained = FilesOfPeriods(manifest.retained);
@@ -455,12 +505,14 @@ Result<std::vector<std::string>> RemoveSupersededFiles(FileSystem& fs, const std
     const std::optional<int64_t> sequence = SequenceIn(name, append_filename);
     if (!sequence || listed(name)) continue;
     const bool incremental = name == IncrementalFileName(append_filename, *sequence);
-    if (incremental && *sequence >= first_needed) {
-      unlisted.push_back(name + ".unlisted");
-      HF_TRY_STATUS(fs.Rename(JoinPath(directory, name), JoinPath(directory, unlisted.back())));
-    } else if (incremental || name == BaseFileName(append_filename, *sequence)) {
+    const bool is_log = incremental || name == BaseFileName(append_filename, *sequence);
+    const bool is_checkpoint = IsCheckpointName(name, append_filename, *sequence);
+    if (is_foreign ? is_log || is_checkpoint : incremental && *sequence >= first_needed) {
+      const std::string path = HF_TRY(SetAsideAsUnlisted(fs, JoinPath(directory, name)));
+      unlisted.push_back(path.substr(path.rfind('/') + 1));
+    } else if (is_log) {
       static_cast<void>(fs.Unlink(JoinPath(directory, name)));
-    } else if (IsCheckpointName(name, append_filename, *sequence)) {
+    } else if (is_checkpoint) {
       static_cast<void>(RemoveCheckpointDirectory(fs, JoinPath(directory, name)));
     }
   }

@@ -64,9 +64,14 @@ struct LogEnd {
   std::vector<std::string> side_files;  // where what was cut away is kept
 };
 
-// `reader` came to its end with kSound or kTorn. Saves what is cut away, if it is not zeros, in
-// <file>.torn-<offset>-<crc32c>, cuts, writes frames that nobody says were synced once more (after
-// a failed sync Linux keeps such pages readable but never writes them), syncs, removes later files.
+// Returns how many bytes CutTornEnd would remove after the damage that `reader` has found, without
+// the zeros at the end. There is no result unless the damage lies among the last file's commands.
+Result<std::optional<uint64_t>> SizeOfDamagedEnd(FileSystem& fs, const LogReader& reader);
+
+// `reader` came to its end with kSound or kTorn, or with damage that has such a size. Saves what is
+// cut away, if it is not zeros, in <file>.torn-<offset>-<crc32c>, cuts, writes frames that nobody
+// says were synced once more (after a failed sync Linux keeps such pages readable but never writes
+// them), syncs, removes later files.
 Result<LogEnd> CutTornEnd(FileSystem& fs, const LogReader& reader);
 
 // The same for the writer. `sources` are the ones that were read.
@@ -86,6 +91,10 @@ Status CheckCuttable(const LogReader& reader);
 Result<std::string> SaveSideFile(FileSystem& fs, const std::string& path, std::string_view kind,
                                  uint64_t from, uint64_t to);
 
+// Gives a file an unused name that ends with .unlisted, and returns it. The caller syncs the
+// directory.
+Result<std::string> SetAsideAsUnlisted(FileSystem& fs, const std::string& path);
+
 // Removes what writers that crashed left under names that begin with temp-<append_filename>.
 Status RemoveTemporaryFiles(FileSystem& fs, const std::string& directory,
                             const std::string& append_filename);
@@ -103,9 +112,11 @@ Result<int64_t> NewestSequence(FileSystem& fs, const std::string& directory,
 // of ours that it does not list. History, bases, checkpoints and incremental files before the first
 // one that is needed are superseded and removed; what cannot be removed now stays until next time.
 // Later ones belong to a log that was being turned on: they get the ending .unlisted, so that no
-// later file of that name is taken for them, and are returned.
+// later file of that name is taken for them, and are returned. If another program has written the
+// manifest (`is_foreign`), all unlisted files are kept in that way.
 Result<std::vector<std::string>> RemoveSupersededFiles(FileSystem& fs, const std::string& directory,
                                                        const std::string& append_filename,
-                                                       const Manifest& manifest);
+                                                       const Manifest& manifest,
+                                                       bool is_foreign = false);
 
 }  // namespace holdfast::aof

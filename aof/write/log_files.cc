@@ -102,7 +102,7 @@ Result<bool> LogFiles::Flush() {
 
 Status LogFiles::WriteFrame(LogPosition end) {
   const LogPosition begin = written();
-  HF_CHECK(end > begin);
+  HF_CHECK(end >= begin);
   const Frame frame{.number = next_frame_++,
                     .begin = begin,
                     .end = end,
@@ -195,7 +195,7 @@ Status LogFiles::Sync() {
     status = FinishSealing(old);
     frames_lost = !listing_rotated_;
   }
-  if (status && mark.position > synced()) {
+  if (status && mark.frame > synced_frame_) {
     const int64_t started_ns = environment_.clock->MonotonicNs();
     status = mark.segment->Sync();
     if (status) {
@@ -210,6 +210,20 @@ Status LogFiles::Sync() {
   syncing_since_ns_.store(0, std::memory_order_relaxed);
   if (!status) return Fail(std::move(status).error(), frames_lost);
   return {};
+}
+
+// The frame is retained like any other, because a repair has to write every number again. It must
+// not take the last room of a full disk, which is kept for FLUSHALL.
+Result<bool> LogFiles::RecordSync() {
+  const FlushGuard flush_guard(flush_lock_);
+  if (failing() || resting() || RotationPending() || synced() != ring_.tail() ||
+      newest_.size == kFileHeaderBytes || newest_.frame == closed_frame_ ||
+      newest_.segment->sealed() || FilledAhead() < kRoomBytes)
+    return false;
+  HF_CHECK(newest_.frame == synced_frame_);
+  closed_frame_ = next_frame_;
+  HF_TRY_STATUS(WriteFrame(written()));
+  return true;
 }
 
 Status LogFiles::FinishSealing(const SyncMark& old) {

@@ -76,6 +76,9 @@ class LogFiles {
 
   // Sync role. Syncs what is written; finishes a rotation.
   Status Sync();
+  // The holder of the sync role calls this when everything is synced. It appends a closing frame
+  // that says so, unless the file ends with one. If it returns true, call Sync.
+  Result<bool> RecordSync();
   // Sync role, while failing(). Seals the oldest unsynced file at its last synced frame and writes
   // everything since to a new one. Changes nothing but files on an error; call it again.
   Status Recover();

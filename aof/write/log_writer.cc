@@ -448,6 +448,19 @@ void LogWriter::SyncTurn() {
   SyncOrRepair();
 }
 
+// Otherwise only the next write would say that the last ones were synced, and after a crash their
+// damage would pass for a torn end.
+void LogWriter::RecordSyncIfIdle() {
+  const SyncRole::Guard guard(sync_role_);
+  if (Now() - last_sync_ns_ < kSyncIntervalNs) return;
+  const Result<bool> recorded = files_.RecordSync();
+  FlushLoop(false);  // Another thread may have found the flush lock taken.
+  if (recorded == false) return;
+  if (recorded) SyncAndNotify();
+  if (files_.failing()) sync_wakeup_.Notify();
+  UpdateAdmission();
+}
+
 void LogWriter::SyncOrRepair() {
   if (files_.failing()) {
     TryRecover();
@@ -538,6 +551,7 @@ void LogWriter::RunSync() {
   std::chrono::nanoseconds timeout(kSyncIntervalNs);
   while (!stopping_.load(std::memory_order_acquire)) {
     sync_wakeup_.Wait(timeout);
+    if (files_.synced() == ring_.tail()) RecordSyncIfIdle();
     const SyncRole::Guard guard(sync_role_);
     AwaitGroup();
     SyncOrRepair();

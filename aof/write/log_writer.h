@@ -104,6 +104,8 @@ class LogWriter final : public LogFront {
   // ---- what the background threads do, once. For tests that run without them.
   void WriterTurn();
   void SyncTurn();
+  // Writes and syncs a closing frame if nothing was written in the second after the last sync.
+  void RecordSyncIfIdle();
   void FillTurn();
 
  private:

@@ -36,16 +36,6 @@ void MissingFiles::CheckBeforeStop() {
   if (NeedsSave()) scheduler_.NoteLostFiles(/*saves_now=*/false);
 }
 
-// Somebody may have put another data set in the place of this one, and a save would destroy it.
-bool MissingFiles::OwnsDirectory(const aof::Manifest& manifest) const {
-  const std::string name = aof::ManifestFileName(core_.config().Text("appendfilename"));
-  Result<aof::Manifest> found =
-      aof::ReadManifest(core_.file_system(), aof::JoinPath(directory_.LogDirectory(), name));
-  if (found) found->retained = manifest.retained;  // The file may still list released history.
-  return directory_.IsInPlace() &&
-         (found ? *found == manifest : found.error().code == ErrorCode::kNotFound);
-}
-
 // A store without a cold tier opens its log at run time, so its catalog is stable only after that.
 bool MissingFiles::NeedsSave() {
   const bool logs = core_.log().active() != nullptr;
@@ -61,15 +51,14 @@ bool MissingFiles::NeedsSave() {
   std::string missing = of_log;
   if (missing.empty() && !manifest.checkpoints.empty())
     missing = MissingOfCheckpoint(manifest.checkpoints.back());
-  const bool saves = !missing.empty() && OwnsDirectory(manifest);
+  const Status owned = missing.empty() ? Status() : directory_.CheckOwnership();
+  const bool saves = !missing.empty() && owned;
   // A save removes files only after it has changed the manifest.
   if (catalog.withheld() || catalog.manifest() != manifest) return false;
   if (!std::exchange(reported_, !missing.empty()) && !missing.empty()) {
     core_.Report(LogLevel::kWarning,
                  missing + (saves ? " is missing, so the data set is saved again"
-                                  : " is missing, because a directory was moved, removed or "
-                                    "replaced. The next start will not find the data: move the "
-                                    "directory back, or copy the keys away with MIGRATE"));
+                                  : " is missing, because " + owned.error().message));
   }
   if (saves && !of_log.empty()) catalog.NoteUnloggedChange();
   return saves;

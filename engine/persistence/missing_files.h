@@ -39,7 +39,6 @@ class MissingFiles {
 
  private:
   bool NeedsSave() HF_EXCLUDES(mutex_);
-  bool OwnsDirectory(const aof::Manifest& manifest) const;
   // These return the path of a missing file, or an empty string.
   std::string MissingOfLog(const aof::Manifest& manifest) const;
   std::string MissingOfCheckpoint(const aof::CheckpointEntry& checkpoint) HF_REQUIRES(mutex_);

@@ -284,6 +284,7 @@ Status Recovery::CheckVerdict(const aof::LogReader& reader, std::string_view tor
   }
   const aof::LogVerdict& verdict = reader.verdict();
   if (verdict.kind == aof::LogVerdict::Kind::kDamage) {
+    if (HF_TRY(MayCutDamagedEnd(core_, reader, torn_tail_note))) return {};
     return std::unexpected(RefusalOfDamage(core_, reader, directory_.recovery_point().has_value()));
   }
   if (verdict.kind == aof::LogVerdict::Kind::kSound) return {};

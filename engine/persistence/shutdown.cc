@@ -109,7 +109,7 @@ bool Shutdown::Finish(const commands::ShutdownRequest& request) {
 
 bool Shutdown::SavesFirst(const commands::ShutdownRequest& request) const {
   if (!handler_ || request.nosave || core_.loading()) return false;
-  return scheduler_.MayHaveUnloggedChanges() ||
+  return scheduler_.MayHaveUnloggedChanges() || client_saves_.RenewsDumpAtStop() ||
          (WantsDumpAtStop(core_.config(), request) && client_saves_.WritesDump());
 }
 
@@ -139,7 +139,10 @@ void Shutdown::SavePosition(const commands::ShutdownRequest& request) {
 
 // A write that was admitted before the pause may come too late for the first file.
 bool Shutdown::WriteDump(const commands::ShutdownRequest& request) {
-  if (!WantsDumpAtStop(core_.config(), request) || !client_saves_.WritesDump()) return true;
+  if (!WantsDumpAtStop(core_.config(), request) || !client_saves_.WritesDump()) {
+    if (client_saves_.RenewsDumpAtStop()) client_saves_.RenewDump();
+    return true;
+  }
   const uint64_t changes = core_.statistics().Sum().changes;
   return client_saves_.Save(/*schedule=*/true) &&
          (core_.statistics().Sum().changes == changes || client_saves_.Save(/*schedule=*/true));

@@ -20,10 +20,11 @@ StorePersistence::StorePersistence(Core& core)
       missing_files_(core, directory_, scheduler_),
       recovery_(core, directory_, scheduler_),
       sync_file_(core, directory_, scheduler_),
-      backup_(core, directory_, scheduler_),
+      backup_(core, directory_, scheduler_, disk_guard_.limit()),
       rdb_image_writer_(core, directory_, scheduler_, checkpoint_order_),
       dump_file_(core, directory_),
-      client_saves_(core, directory_, scheduler_, rdb_image_writer_, dump_file_),
+      client_saves_(core, directory_, scheduler_, rdb_image_writer_, dump_file_,
+                    disk_guard_.limit()),
       use_recorder_(core, directory_, disk_guard_.limit()),
       shutdown_(core, scheduler_, client_saves_) {}
 
@@ -52,6 +53,7 @@ void StorePersistence::Attach(Execution& execution, HotListing* hot_listing) {
 Status StorePersistence::Recover() {
   HF_TRY_STATUS(recovery_.Run());
   HF_TRY_STATUS(dump_file_.Start());
+  client_saves_.NoteLoaded();
   if (directory_.reserve().is_open()) {
     disk_guard_.limit().meter().Measure();
     disk_guard_.limit().Follow();
@@ -116,6 +118,7 @@ void StorePersistence::ReportProgress() {
   recovery_.ReportProgress();
   save_progress_.Tick();
   backup_.ReportProgress();
+  client_saves_.WarnOfOutdatedDump();
 }
 
 // A store with a tier starts with every key cold, and its checkpoint consists of the tier's own

@@ -104,7 +104,7 @@ void UseRecorder::Save() {
   constexpr int64_t kLeastPauseMs = 1500;
   constexpr int64_t kCpuNsPerMs = 10'000;  // This is 1% of a core.
   constexpr uint64_t kWrittenBytesPerMs = 256;
-  if (!directory_.IsInPlace()) return;
+  if (!directory_.CheckOwnership()) return;
   const int64_t cpu_before_ns = ThreadCpuNs();
   const uint64_t uses = CountUses();
   uint64_t written_bytes = 0;

@@ -78,6 +78,7 @@ class TargetDirectory final : public Backup {
           earlier_->base ? earlier_->base->sequence : earlier_->checkpoints.back().sequence;
     path_ = JoinPath(WorkDirectory(), aof::CheckpointName(source_.append_filename, sequence_));
     HF_TRY_STATUS(files_.CreateDirectory(WorkDirectory()));
+    HF_TRY(files_.Open(JoinPath(WorkDirectory(), kBackupMark), {.write = true, .create = true}));
     HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files_, path_));
     return files_.CreateDirectory(path_);
   }

@@ -30,6 +30,9 @@
 
 namespace holdfast::snapshot {
 
+// This empty file in the log directory tells a server that it is started on a backup.
+inline constexpr char kBackupMark[] = "BACKUP";  // stored on disk: never change
+
 inline constexpr char kBackupCancelled[] = "cancelled: the backup was not finished";
 
 struct BackupSource {

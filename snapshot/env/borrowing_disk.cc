@@ -1,6 +1,7 @@
 #include "snapshot/env/borrowing_disk.h"
 
 #include <rocksdb/file_system.h>
+#include <unistd.h>
 
 #include <functional>
 #include <string>
@@ -63,6 +64,9 @@ class BorrowingDisk final : public rocksdb::FileSystemWrapper {
                                     rocksdb::IODebugContext* context) override {
     rocksdb::FileOptions plain = options;
     plain.allow_fallocate = false;
+    // If another directory has taken the place of the store's, a file of this name can be a link to
+    // a table of its checkpoint, which must not be truncated.
+    if (path.ends_with(".sst")) static_cast<void>(::unlink(path.c_str()));
     rocksdb::IOStatus made = target()->NewWritableFile(path, plain, file, context);
     if (made.ok())
       *file = std::make_unique<BorrowingFile>(std::move(*file), reserve_, ShareOfFile(path));

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <cstring>
@@ -43,12 +42,6 @@ constexpr auto kLockRetryInterval = std::chrono::milliseconds(10);
 std::string ParentOf(std::string_view path) {
   while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
   return aof::DirectoryOf(path);
-}
-
-std::optional<std::pair<uint64_t, uint64_t>> IdentityOfFile(const std::string& path) {
-  struct stat facts = {};
-  if (::stat(path.c_str(), &facts) != 0) return std::nullopt;
-  return std::pair<uint64_t, uint64_t>(facts.st_dev, facts.st_ino);
 }
 
 aof::HashKey MakeHashKey(uint64_t first, uint64_t second) {
@@ -206,16 +199,27 @@ Status DataDirectory::Lock(std::chrono::milliseconds timeout) {
     lock = files.Lock(path);
   }
   lock_ = HF_TRY(std::move(lock));
-  lock_identity_ = IdentityOfFile(path);
+  lock_identity_ = FileIdentity::Of(path);
   Status installed = private_folder_.InstallKeptData();
   if (!installed) lock_.reset();
   return installed;
 }
 
-bool DataDirectory::IsInPlace() const {
-  const std::string path = aof::JoinPath(core_.config().StoreDirectory(), kLockName);
-  if (lock_identity_) return IdentityOfFile(path) == lock_identity_;
-  return core_.file_system().Exists(path).value_or(false);
+// If only the files of the log are gone, a save writes them again. A store without a cold tier can
+// replace its catalog until its log is open.
+Status DataDirectory::CheckOwnership() const {
+  if (!has_tier() && core_.log().writer() == nullptr) return {};
+  if (catalog_ == nullptr || HF_TRY(catalog_->CheckStoredManifest())) return {};
+  const std::string directory = core_.config().StoreDirectory();
+  const std::string lock = aof::JoinPath(directory, kLockName);
+  if (lock_identity_ ? FileIdentity::Of(lock) == lock_identity_
+                     : core_.file_system().Exists(lock).value_or(false))
+    return {};
+  return MakeError(ErrorCode::kIoError,
+                   fmt::format("{} has been moved, removed or replaced, so the next start will not "
+                               "find the data: move the directory back, or copy the keys away with "
+                               "MIGRATE",
+                               directory));
 }
 
 void DataDirectory::Unlock() {
@@ -255,6 +259,7 @@ Status DataDirectory::ReadLocation() {
                     location_->manifest_path),
         FailureCause::kRefusalWithAdvice);
   }
+  CheckForBackup(core_, *location_);
   HF_TRY_STATUS(RestoreCheckpointFiles(core_, *location_));
   if (!has_set_log_aside_) CheckForRemovedDataSet(core_, *location_, TierDirectory());
   auto point = snapshot::FindRecoveryPoint(files, *location_);
@@ -407,12 +412,14 @@ Status DataDirectory::FinishRecovery() {
   // The first manifest that Holdfast writes records the hash key and adopts the files of Redis.
   HF_TRY_STATUS(catalog_->Write());
   HF_TRY_STATUS(aof::MoveSingleFile(files, name, *location_));
-  for (const std::string& kept :
-       HF_TRY(aof::RemoveSupersededFiles(files, LogDirectory(), name, catalog_->manifest()))) {
-    core_.Report(LogLevel::kWarning,
-                 fmt::format("{} belongs to a new log that was incomplete when the process ended; "
-                             "the file is kept, but is not part of the data set",
-                             aof::JoinPath(LogDirectory(), kept)));
+  for (const std::string& kept : HF_TRY(aof::RemoveSupersededFiles(
+           files, LogDirectory(), name, catalog_->manifest(), has_redis_log_))) {
+    core_.Report(
+        LogLevel::kWarning,
+        fmt::format("{} is kept, but is not part of the data set: it belongs to a log whose "
+                    "manifest was replaced, or to a new log that was incomplete when the "
+                    "process ended",
+                    aof::JoinPath(LogDirectory(), kept)));
   }
   return {};
 }
@@ -485,8 +492,7 @@ Status DataDirectory::WithholdLog() {
 // The older checkpoints are gone with the directory, so no log leads from them any more.
 Status DataDirectory::RecreateLogDirectory() const {
   FileSystem& files = core_.file_system();
-  if (catalog_ == nullptr || core_.role() != nullptr ||
-      files.Exists(LogDirectory()).value_or(true) || !IsInPlace())
+  if (catalog_ == nullptr || core_.role() != nullptr || files.Exists(LogDirectory()).value_or(true))
     return {};
   catalog_->NoteUnloggedChange();
   HF_TRY_STATUS(files.CreateDirectory(LogDirectory()));

@@ -12,8 +12,8 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 
+#include "engine/persistence/directory/file_identity.h"
 #include "engine/persistence/directory/private_folder.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
@@ -83,8 +83,9 @@ class DataDirectory {
   Status OpenLogAtRunTime();
   // Keeps new log files out of the manifest on disk until their base is complete.
   Status WithholdLog();
-  // Whether the configured path still leads to the directory that this store has locked.
-  bool IsInPlace() const;
+  // Returns an error if the configured path no longer leads to this store's own files, because
+  // somebody has moved them or put others in their place. Every save begins with this check.
+  Status CheckOwnership() const;
   // Creates the log directory again if somebody has removed only that. A save has to follow.
   Status RecreateLogDirectory() const;
   // Passes the current value of appendfsync to the log writer.
@@ -148,8 +149,7 @@ class DataDirectory {
   std::optional<snapshot::RecoveryPoint> recovery_point_;
   // The order matters: the writer uses the catalog, and the lock is released last.
   std::unique_ptr<FileLock> lock_;
-  // These are the device and the inode of the lock file, if it is on the machine's file system.
-  std::optional<std::pair<uint64_t, uint64_t>> lock_identity_;
+  std::optional<FileIdentity> lock_identity_;
   const std::shared_ptr<aof::ReserveFile> reserve_;  // The tier shares it.
   const std::unique_ptr<FileSystem> borrowing_files_;
   std::unique_ptr<aof::LogLocation> location_;

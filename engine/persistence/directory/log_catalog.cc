@@ -1,5 +1,7 @@
 #include "engine/persistence/directory/log_catalog.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -22,6 +24,11 @@ void AddSuperseded(const aof::LogFileEntry& entry, Superseded& superseded) {
 
 int64_t FirstLogOfPeriod(const aof::HistoryPeriod& period) { return period.logs.front().sequence; }
 
+aof::Manifest WithoutRetainedFiles(aof::Manifest manifest) {
+  manifest.retained.clear();
+  return manifest;
+}
+
 }  // namespace
 
 void RemoveSuperseded(FileSystem& file_system, const std::string& directory,
@@ -40,7 +47,9 @@ LogCatalog::LogCatalog(FileSystem& file_system, std::string manifest_path,
       manifest_path_(std::move(manifest_path)),
       append_filename_(std::move(append_filename)),
       manifest_(std::move(manifest)),
-      written_(written) {
+      written_(written),
+      directory_identity_(FileIdentity::Of(aof::DirectoryOf(manifest_path_))) {
+  if (written_) maybe_stored_ = {WithoutRetainedFiles(manifest_)};
   // A new base must not get the name of a retained one.
   for (const aof::LogFileEntry& file : aof::FilesOfPeriods(manifest_.retained)) {
     if (file.type == aof::LogFileType::kBase) newest_base_sequence_ = file.sequence;
@@ -65,9 +74,46 @@ std::string LogCatalog::NextName() {
   return aof::IncrementalFileName(append_filename_, NextSequence());
 }
 
+Result<bool> LogCatalog::CheckStoredManifest() {
+  const std::scoped_lock lock(mutex_);
+  return CheckStoredManifestLocked();
+}
+
+// A manifest that cannot be read counts as a damaged one of this store, which a save repairs.
+Result<bool> LogCatalog::CheckStoredManifestLocked() const {
+  const Result<aof::Manifest> found = aof::ReadManifest(file_system_, manifest_path_);
+  if (!found && found.error().code == ErrorCode::kNotFound) return false;
+  const std::string directory = aof::DirectoryOf(manifest_path_);
+  const bool is_known =
+      found ? maybe_stored_.empty() ||
+                  std::ranges::count(maybe_stored_, WithoutRetainedFiles(*found)) > 0
+            : found.error().code != ErrorCode::kUnsupported;
+  if (is_known && FileIdentity::Of(directory) == directory_identity_) return true;
+  return MakeError(
+      ErrorCode::kIoError,
+      fmt::format("{} has been replaced with other data, which this store does not "
+                  "overwrite: restart it to load that data, or move its own files back",
+                  directory));
+}
+
+Status LogCatalog::Store(const aof::Manifest& manifest) {
+  const bool exists = HF_TRY(CheckStoredManifestLocked());
+  if (!exists) directory_identity_ = FileIdentity::Of(aof::DirectoryOf(manifest_path_));
+  Status written = aof::WriteManifest(file_system_, manifest_path_, manifest);
+  if (written) {
+    maybe_stored_ = {WithoutRetainedFiles(manifest)};
+  } else if (!maybe_stored_.empty()) {
+    const Result<aof::Manifest> found = aof::ReadManifest(file_system_, manifest_path_);
+    if (found) maybe_stored_ = {WithoutRetainedFiles(*found)};
+    if (maybe_stored_.back() != WithoutRetainedFiles(manifest))
+      maybe_stored_.push_back(WithoutRetainedFiles(manifest));
+  }
+  return written;
+}
+
 Status LogCatalog::Switch(const aof::Manifest& manifest, const Superseded& added) {
   written_ = false;  // after an error either may be there
-  Status status = aof::WriteManifest(file_system_, manifest_path_, manifest);
+  Status status = Store(manifest);
   // The added files would take the room of the next attempt. A rename that lacks space changes
   // nothing, so if the stored manifest is not the new one, none can name them after a crash.
   if (!status && status.error().code == ErrorCode::kNoSpace) {
@@ -360,7 +406,7 @@ Superseded LogCatalog::MergeHistory(int64_t first_log) {
 
 Status LogCatalog::WriteHistory() {
   const std::scoped_lock lock(mutex_);
-  return withheld_ ? Status() : aof::WriteManifest(file_system_, manifest_path_, manifest_);
+  return withheld_ ? Status() : Store(manifest_);
 }
 
 }  // namespace holdfast

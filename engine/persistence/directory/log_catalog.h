@@ -18,6 +18,7 @@
 
 #include "aof/format/manifest.h"
 #include "aof/write/segment_catalog.h"
+#include "engine/persistence/directory/file_identity.h"
 #include "holdfast/file_system.h"
 
 namespace holdfast {
@@ -39,6 +40,11 @@ class LogCatalog final : public aof::SegmentCatalog {
 
   std::string NextName() override;
   Status List(const std::string& name, uint64_t file_id) override;
+
+  // Returns true if the path leads to a manifest, and false if it has none. It is an error if the
+  // manifest or its directory is another one than this catalog has written. No method overwrites
+  // such a manifest.
+  Result<bool> CheckStoredManifest();
 
   // The manifest as it is in memory is durable then. One that is written already needs no space.
   Status Write();
@@ -106,6 +112,8 @@ class LogCatalog final : public aof::SegmentCatalog {
   int64_t NextCheckpointSequence() const;
   // It removes the `added` files if the disk had no room for the manifest that names them.
   Status Switch(const aof::Manifest& manifest, const Superseded& added = {});
+  Result<bool> CheckStoredManifestLocked() const;
+  Status Store(const aof::Manifest& manifest);
   void UpdateHistory(aof::Manifest& changed, Superseded& superseded) const;
   void KeepPinned(Superseded& superseded);
 
@@ -115,6 +123,10 @@ class LogCatalog final : public aof::SegmentCatalog {
   std::mutex mutex_;
   aof::Manifest manifest_;
   bool written_;
+  // The disk has one of these, apart from its retained files. There are two after a failed write,
+  // and none until a manifest of another data set has been replaced.
+  std::vector<aof::Manifest> maybe_stored_;
+  std::optional<FileIdentity> directory_identity_;
   bool has_unlogged_change_ = false;
   std::atomic<bool> lists_checkpoint_{true};
   std::optional<aof::CheckpointEntry> unlisted_;

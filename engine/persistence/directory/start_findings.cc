@@ -14,6 +14,7 @@
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/backup.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/checkpoint/table_twins.h"
@@ -92,6 +93,35 @@ Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool emp
                             path));
   }
   return {};
+}
+
+Result<bool> MayCutDamagedEnd(Core& core, const aof::LogReader& reader,
+                              std::string_view consequence) {
+  const auto limit = static_cast<uint64_t>(core.config().Integer("aof-load-corrupt-tail-max-size"));
+  if (limit == 0) return false;
+  const std::optional<uint64_t> bytes = HF_TRY(aof::SizeOfDamagedEnd(core.file_system(), reader));
+  if (!bytes || *bytes > limit) {
+    core.Report(LogLevel::kWarning,
+                "aof-load-corrupt-tail-max-size does not apply, because " +
+                    (bytes ? fmt::format("the damaged end of the log has {} bytes", *bytes)
+                           : "the damage is not among the commands of the log's last file"));
+    return false;
+  }
+  core.Report(LogLevel::kWarning,
+              fmt::format("{}; aof-load-corrupt-tail-max-size gives up the last {} bytes{}",
+                          reader.verdict().Text(), *bytes, consequence));
+  return true;
+}
+
+void CheckForBackup(Core& core, const aof::LogLocation& location) {
+  const std::string mark = aof::JoinPath(location.directory, snapshot::kBackupMark);
+  if (!core.file_system().Exists(mark).value_or(false)) return;
+  core.Report(LogLevel::kWarning,
+              fmt::format("{} is a backup, and this start turns it into a data directory, which "
+                          "BACKUP TO no longer updates. To read a backup without changing it, "
+                          "start with --import and an empty dir",
+                          core.config().Text("dir")));
+  static_cast<void>(core.file_system().Unlink(mark));
 }
 
 Error RefusalOfDamage(Core& core, const aof::LogReader& reader, bool has_checkpoint) {

@@ -1,9 +1,10 @@
 // These functions report problems in the data directory to the operator at startup: data that is
 // not read, and damage that aof-check cannot repair. The thread that opens the store calls them.
-// Only RestoreCheckpointFiles changes a file.
+// Only RestoreCheckpointFiles and CheckForBackup change a file.
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "aof/read/log_reader.h"
 #include "aof/read/log_recovery.h"
@@ -20,6 +21,14 @@ class Core;
 // (`empty`) that is an error instead, and other logs and dumps in the directory get a warning.
 // `location` is null if the store keeps nothing.
 Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool empty);
+
+// Returns whether `aof-load-corrupt-tail-max-size` lets a start go on without the damage that
+// `reader` has found, and logs why. `consequence` ends the warning if it does.
+Result<bool> MayCutDamagedEnd(Core& core, const aof::LogReader& reader,
+                              std::string_view consequence);
+
+// Warns if the directory is a backup, which this start is about to change, and removes its mark.
+void CheckForBackup(Core& core, const aof::LogLocation& location);
 
 // The error for the damage that `reader` has found. If no repair can keep anything, it says so.
 Error RefusalOfDamage(Core& core, const aof::LogReader& reader, bool has_checkpoint);

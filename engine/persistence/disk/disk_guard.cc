@@ -11,6 +11,8 @@
 #include "engine/core/core.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/disk/disk_meter.h"
+#include "engine/persistence/disk/history_policy.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 
@@ -34,6 +36,12 @@ void DiskGuard::Follow() {
   verdict.Set(WriteVerdict::kSnapshotsFail, stops && !scheduler_.DiskWasFull());
   verdict.Set(WriteVerdict::kSnapshotsLackRoom, stops && scheduler_.DiskWasFull());
   limit_.Follow();
+}
+
+uint64_t DiskGuard::LongestLogForHistory() {
+  const config::Config& config = core_.config();
+  if (limit_.Limit() != 0 || config.Words("history-keep").front() == "0") return UINT64_MAX;
+  return LongestRetainedLog(limit_.meter().usage());
 }
 
 Result<uint64_t> DiskGuard::FreeBytes() const {

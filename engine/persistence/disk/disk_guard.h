@@ -40,6 +40,8 @@ class DiskGuard {
   const DiskLimit& limit() const { return limit_; }
 
   void Follow();
+  // A longer log calls for a snapshot, because the history could not retain it.
+  uint64_t LongestLogForHistory();
   void Look();
   // A snapshot found no room just now.
   void NoteLackOfRoom();

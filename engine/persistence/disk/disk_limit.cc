@@ -144,6 +144,19 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
   return budgets;
 }
 
+Result<uint64_t> DiskLimit::CheckRoomBesideStore(uint64_t bytes, std::string_view what) {
+  if (!DropsKeys()) return DiskUsage::kUnlimited;
+  meter_->Measure();
+  const uint64_t room = VolumeBudget{meter_->usage()}.RoomBesideCache(Limit());
+  if (room >= bytes) return room;
+  return MakeError(
+      ErrorCode::kNoSpace,
+      fmt::format("{} does not fit on the volume unless the cache deletes keys: enlarge "
+                  "the volume, set a lower max-disk, or use BACKUP TO with another "
+                  "volume",
+                  what));
+}
+
 void DiskLimit::CountSuspension(int change) {
   suspensions_ += change;
   Follow();
@@ -242,7 +255,28 @@ void DiskLimit::Look() {
   Announce();
 }
 
+// The limit of a volume changes all the time, so only the first one and large changes are logged.
+void DiskLimit::AnnounceLimit() {
+  commands::LogFigures figures;
+  FillFigures(figures);
+  const uint64_t limit = figures.disk_limit_bytes;
+  const bool is_max_disk = limit == Limit();
+  if (core_.loading() || limit == 0 || limit == announced_limit_) return;
+  if (announced_limit_ && !is_max_disk && limit / 2 < *announced_limit_ &&
+      limit > *announced_limit_ / 2)
+    return;
+  announced_limit_ = limit;
+  const DiskUsage usage = meter_->usage();
+  const std::string source =
+      is_max_disk
+          ? "is max-disk"
+          : fmt::format("derives from the {} bytes that are free on the volume{}", usage.free,
+                        Limit() != 0 ? ", which is too small for max-disk" : "");
+  core_.Report(LogLevel::kNotice, fmt::format("The disk limit of {} bytes {}", limit, source));
+}
+
 void DiskLimit::Announce() {
+  AnnounceLimit();
   const DiskUsage usage = meter_->usage();
   const auto report = [this](bool refuses, const std::string& state) {
     core_.Report(

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "engine/persistence/disk/disk_budget.h"
 #include "engine/persistence/disk/hold_timeout.h"
@@ -72,6 +73,10 @@ class DiskLimit {
   DiskBudgets Budgets() const;
   DiskMeter& meter() { return *meter_; }
 
+  // Measures the disk, and returns how many bytes other files may take on the store's volume. It is
+  // an error if `bytes` more would make a cache delete keys. `what` names the files.
+  Result<uint64_t> CheckRoomBesideStore(uint64_t bytes, std::string_view what);
+
   // Applies the configuration to the last figures. It does not touch the disk.
   void Follow();
   void Look();
@@ -93,6 +98,7 @@ class DiskLimit {
   void SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bool refuses)
       HF_REQUIRES(mutex_);
   void Announce();
+  void AnnounceLimit();
   bool StartThreads();
   PeriodicThread::Duration Watch();
   bool SkipsMeasurement();
@@ -109,10 +115,11 @@ class DiskLimit {
   std::atomic<bool> refuses_{false};
   std::atomic<bool> volume_refuses_{false};
   std::atomic<int> suspensions_{0};
-  bool announced_refusal_ = false;  // belongs to Look, like the next four
+  bool announced_refusal_ = false;  // belongs to Look, like the next five
   bool is_watched_ = false;         // The watcher measures the disk after writes.
   bool announced_full_volume_ = false;
   bool announced_lack_of_inodes_ = false;
+  std::optional<uint64_t> announced_limit_;
   std::optional<int64_t> looked_ns_;
   // Only the watcher's thread uses these three.
   int skipped_measurements_ = 0;

@@ -10,6 +10,7 @@ namespace {
 
 // This bounds the size of the manifest.
 constexpr size_t kMostHistoryLogs = 10'000;
+constexpr uint64_t kTenth = 10;
 
 // A period is released as a whole, so it must not grow to a large part of any limit.
 bool ShouldMergePeriods(const MeasuredPeriod& older, const MeasuredPeriod& newer,
@@ -25,14 +26,22 @@ bool ShouldMergePeriods(const MeasuredPeriod& older, const MeasuredPeriod& newer
 // The history is gone before the other files reach the size at which writers wait. On a volume, it
 // also lowers the limit, so it has to be gone before a cache deletes keys.
 uint64_t HistoryAllowance(const DiskUsage& usage, uint64_t max_disk, bool drops) {
-  constexpr uint64_t kTenth = 10;
   if (usage.lacks_inodes) return 0;
   const VolumeBudget volume{usage};
   uint64_t limit = drops ? volume.CacheLimit() / 4 * 3 : volume.Limit();
   if (max_disk != 0) limit = std::min(limit, max_disk);
   limit -= limit / kTenth;
   const uint64_t needed = usage.total + usage.pending + usage.compacting;
-  return std::min(usage.free / kTenth, limit - std::min(limit, needed));
+  const uint64_t unused = limit - std::min(limit, needed);
+  // The operator has set aside the space of `max-disk` for this store.
+  return max_disk != 0 ? unused : std::min(usage.free / kTenth, unused);
+}
+
+uint64_t LongestRetainedLog(const DiskUsage& usage) {
+  constexpr uint64_t kLeastAllowanceBytes = uint64_t{8} << 20;
+  const uint64_t allowance = HistoryAllowance(usage, 0, /*drops=*/true);
+  const bool has_room = allowance >= kLeastAllowanceBytes && allowance == usage.free / kTenth;
+  return has_room ? allowance / 2 : UINT64_MAX;
 }
 
 std::optional<HistoryStep> NextHistoryStep(std::span<const MeasuredPeriod> periods,
@@ -46,8 +55,7 @@ std::optional<HistoryStep> NextHistoryStep(std::span<const MeasuredPeriod> perio
     files += period.log_files;
     const bool is_too_old = limits.keep_ms == 0 || limits.now_ms - period.end_ms >= limits.keep_ms;
     const bool is_too_large = bytes >= limits.bytes || files > kMostHistoryLogs;
-    const bool is_useless =
-        period.has_gap || (i == 0 && (period.lacks_start || !period.has_writes));
+    const bool is_useless = period.has_gap || (i == 0 && period.lacks_start);
     if (is_too_old || is_too_large || is_useless)
       return HistoryStep{.kind = HistoryStep::Kind::kRelease, .period = i};
   }

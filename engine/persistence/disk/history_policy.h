@@ -45,6 +45,10 @@ struct HistoryStep {
 // `drops` says whether the store deletes keys at its limit.
 uint64_t HistoryAllowance(const DiskUsage& usage, uint64_t max_disk, bool drops);
 
+// Returns the length of the log at which a store without `max-disk` should take a snapshot, so that
+// the period fits into the allowance. There is no such length on a volume that is nearly full.
+uint64_t LongestRetainedLog(const DiskUsage& usage);
+
 // The oldest period comes first. The caller measures again after each step, until there is none.
 std::optional<HistoryStep> NextHistoryStep(std::span<const MeasuredPeriod> periods,
                                            const HistoryLimits& limits);

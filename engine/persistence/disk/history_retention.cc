@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "aof/check/cut_cost.h"
 #include "aof/read/log_history.h"
 #include "aof/write/log_front.h"
 #include "engine/config/config.h"
@@ -53,6 +54,11 @@ void HistoryRetention::PrepareSave(bool by_client) {
   const bool keeps = !by_client || core_.config().Text("history-keep").ends_with("always");
   if (LogCatalog* catalog = Catalog())
     catalog->SetKeepsHistory(keeps && KeepMs() > 0 && has_space_.load());
+  if (!keeps && KeepMs() > 0 && earliest_ms() != 0) {
+    core_.Report(LogLevel::kNotice, "A client's save ends the history, which began at " +
+                                        aof::UtcText(earliest_ms()) +
+                                        ". To keep it, add 'always' to history-keep");
+  }
 }
 
 // A quota does not show in the free space.
@@ -170,7 +176,7 @@ bool HistoryRetention::Trim(const aof::Manifest& manifest,
   // If the start fails, the operator may need the history, however old it is.
   const bool may_remove = !core_.loading() || usage.history > limits.bytes;
   const std::optional<HistoryStep> step = NextHistoryStep(periods, limits);
-  if (step && may_remove && directory_.IsInPlace()) {
+  if (step && may_remove && directory_.CheckOwnership()) {
     HF_CHECK(step->period < manifest.retained.size());
     Remove(step->kind, manifest.retained[step->period]);
     return true;

@@ -54,6 +54,13 @@ uint64_t VolumeBudget::Limit() const {
 // refused.
 uint64_t VolumeBudget::CacheLimit() const { return Limit() - Limit() / 5; }
 
+// A cache keeps all keys up to three quarters of its limit, and the history yields before that.
+uint64_t VolumeBudget::RoomBesideCache(uint64_t max_disk) const {
+  const uint64_t used = usage.total + usage.pending;
+  const uint64_t cache_limit = std::min(used + used / 3, max_disk != 0 ? max_disk : UINT64_MAX);
+  return ExcessOver(Limit() + usage.history, cache_limit + cache_limit / 4);
+}
+
 uint64_t VolumeBudget::Spare() const { return ForCompaction() / 2; }
 
 uint64_t VolumeBudget::RoomForCompaction() const {

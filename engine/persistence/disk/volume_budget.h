@@ -32,6 +32,9 @@ struct VolumeBudget {
   uint64_t Limit() const;
   // A cache works as if this were its `max-disk`. It is never 0.
   uint64_t CacheLimit() const;
+  // Other files may take so much of the volume before a cache has to delete keys for them.
+  // `max_disk` is 0 if there is none.
+  uint64_t RoomBesideCache(uint64_t max_disk) const;
   // Compactions may use so much beyond that limit before writers have to wait for them.
   uint64_t Spare() const;
   // So many bytes may one step of a compaction write now.

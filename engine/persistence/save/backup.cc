@@ -2,11 +2,15 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
+#include <filesystem>
+#include <system_error>
 #include <thread>
 
 #include "aof/format/manifest.h"
 #include "aof/read/log_recovery.h"
+#include "aof/write/reserve_file.h"
 #include "engine/commands/persistence.h"
 #include "engine/core/core.h"
 #include "engine/core/primary_position.h"
@@ -14,6 +18,8 @@
 #include "engine/keyspace/locked_shards.h"
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/disk/disk_limit.h"
+#include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/save/base_writer.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/persistence/save/walk_progress.h"
@@ -35,12 +41,27 @@ Status RefuseIncompleteBackup(const std::string& position_note) {
                    "repeat the backup when that has finished");
 }
 
+// Returns the size of the files in a directory that have no other link.
+uint64_t UnsharedBytesBelow(const std::string& directory) {
+  uint64_t bytes = 0;
+  std::error_code failed;
+  for (std::filesystem::recursive_directory_iterator entry(directory, failed), end;
+       !failed && entry != end; entry.increment(failed)) {
+    std::error_code unknown;
+    const uint64_t size = entry->file_size(unknown);
+    if (!unknown && entry->hard_link_count(unknown) == 1) bytes += size;
+  }
+  return bytes;
+}
+
 }  // namespace
 
-Backup::Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
+Backup::Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler,
+               DiskLimit& disk)
     : core_(core),
       directory_(directory),
       scheduler_(scheduler),
+      disk_(disk),
       progress_(core.clock(), core.logger()) {}
 
 Status Backup::Run(std::string_view target, bool partial) {
@@ -103,6 +124,18 @@ Status Backup::CheckTarget(const std::string& target) const {
   // A start removes files that it does not know from the data directory.
   if (!core_.in_memory() && directory_.Contains(target))
     return invalid("ERR BACKUP TO: the target is in the data directory itself");
+  return {};
+}
+
+// The links take no space at first, but they keep every table that the store replaces later.
+Status Backup::CheckRoom(const std::string& target) const {
+  const auto ours = aof::VolumeOf(directory_.LogDirectory());
+  const auto theirs = aof::VolumeOf(target);
+  if (!ours || !theirs || ours->device != theirs->device) return {};
+  const DiskUsage usage = disk_.meter().usage();
+  const uint64_t bytes = usage.tier + usage.pending;
+  HF_TRY(disk_.CheckRoomBesideStore(bytes - std::min(bytes, UnsharedBytesBelow(target)),
+                                    "the backup"));
   return {};
 }
 
@@ -179,6 +212,7 @@ Status Backup::SaveAndCopy(const std::string& target, bool partial) {
     return backup->TakeBase([this](const std::string& path) { return WriteBase(path); },
                             scheduler_.closing());
   }
+  HF_TRY_STATUS(CheckRoom(target));
   HF_TRY_STATUS(scheduler_.SaveAfterOthers(SaveOrigin::kBackup));
   LogCatalog* catalog = directory_.catalog();
   HF_CHECK(catalog != nullptr);

@@ -18,12 +18,13 @@ namespace holdfast {
 
 class Core;
 class DataDirectory;
+class DiskLimit;
 class LibraryKeeper;
 class SaveScheduler;
 
 class Backup {
  public:
-  Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler);
+  Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler, DiskLimit& disk);
 
   void Attach(LibraryKeeper& libraries) { libraries_ = &libraries; }
 
@@ -35,6 +36,7 @@ class Backup {
 
  private:
   Status CheckTarget(const std::string& target) const;
+  Status CheckRoom(const std::string& target) const;
   Status SaveAndCopy(const std::string& target, bool partial);
   Result<uint64_t> WriteBase(const std::string& path);
   Result<bool> TryWriteBase(const std::string& path, uint64_t id);
@@ -44,6 +46,7 @@ class Backup {
   Core& core_;
   const DataDirectory& directory_;
   SaveScheduler& scheduler_;
+  DiskLimit& disk_;
   LibraryKeeper* libraries_ = nullptr;
   ProgressMeter progress_;
   std::atomic<bool> running_{false};

@@ -34,6 +34,20 @@ Result<aof::DumpRecord> DumpsStillIn(FileSystem& files, const std::string& direc
   return present;
 }
 
+// Docker creates a directory if the source of a bind mount does not exist.
+void WarnOfOtherEntry(Core& core, const std::string& path) {
+  std::error_code unknown;
+  const bool is_directory = core.file_system().IsDirectory(path).value_or(false);
+  const bool is_broken_link =
+      std::filesystem::is_symlink(path, unknown) && !std::filesystem::exists(path, unknown);
+  if (!is_directory && !is_broken_link) return;
+  core.Report(
+      LogLevel::kWarning,
+      fmt::format("{} is {}, so no data is loaded from it. If it is a mount or a link, check "
+                  "the path of its source",
+                  path, is_directory ? "a directory" : "a link to a missing file"));
+}
+
 }  // namespace
 
 // CONFIG SET can change the name at any time, so an operation reads it once.
@@ -87,6 +101,7 @@ Status DumpFile::Start() {
   FileSystem& files = core_.file_system();
   const Paths paths = CurrentPaths();
   const std::string found = aof::FingerprintDump(files, paths.dump).value_or("");
+  if (found.empty() && !paths.name.empty()) WarnOfOtherEntry(core_, paths.dump);
   const MutexLock lock(mutex_);
   has_log_directory_ = directory_.catalog() != nullptr;
   const auto stored = has_log_directory_ ? aof::ReadDumpRecord(files, RecordPath()) : std::nullopt;
@@ -193,6 +208,13 @@ Status DumpFile::Install(const Paths& paths) {
   }
   if (WriteRecord() && has_log_directory_) aof::StampDump(files, RecordPath(), paths.dump);
   return {};
+}
+
+bool DumpFile::HasKnownFile() {
+  const std::string found =
+      aof::FingerprintDump(core_.file_system(), CurrentPaths().dump).value_or("");
+  const MutexLock lock(mutex_);
+  return aof::IsKnownDump(record_, found);
 }
 
 Status DumpFile::Retire() {

@@ -38,6 +38,8 @@ class DumpFile {
   // Sets a known file aside. The store's own files must hold the data durably.
   Status Retire() HF_EXCLUDES(mutex_);
 
+  // Looks at the file, and returns whether the store has adopted or written it.
+  bool HasKnownFile() HF_EXCLUDES(mutex_);
   // Whether the file that was last seen is one that the store has adopted or written.
   bool is_known() const { return is_known_.load(); }
 

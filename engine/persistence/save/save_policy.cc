@@ -119,10 +119,10 @@ bool SavePolicy::SnapshotDue() const {
   });
 }
 
-bool SavePolicy::LogTooLong(std::optional<uint64_t> free_bytes) const {
+bool SavePolicy::LogTooLong(std::optional<uint64_t> free_bytes, uint64_t longest_log) const {
   if (UsesSizeRule()) return ExceedsSizeRule();
   return (ReplayTakesTooLong() && MayUseCpuForSnapshot()) ||
-         SnapshotMayNotFitLater(LogBytes(), free_bytes) ||
+         SnapshotMayNotFitLater(LogBytes(), free_bytes) || LogBytes() > longest_log ||
          directory_.tier()->live_tier().CheckpointIsStale();
 }
 

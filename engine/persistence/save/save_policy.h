@@ -53,7 +53,7 @@ class SavePolicy {
   // Whether a `save` rule calls for a snapshot, or writes are refused until one succeeds.
   bool SnapshotDue() const;
   // Whether the log has grown enough to be replaced. `free_bytes` is the free disk space, if known.
-  bool LogTooLong(std::optional<uint64_t> free_bytes) const;
+  bool LogTooLong(std::optional<uint64_t> free_bytes, uint64_t longest_log) const;
   // Whether a recent failure delays the saves that the log calls for.
   bool BackingOff() const { return FailedWithin(backoff_ns_); }
   // Whether a clean stop has to take a snapshot because the data has changed.

@@ -25,6 +25,11 @@ namespace {
 constexpr auto kMaintenancePollInterval = std::chrono::milliseconds(100);
 constexpr char kClosing[] = "ERR the store is closing";
 
+// The backup job of a Redis deployment must not make a mistake permanent.
+bool SavesKeepHistory(const config::Config& config) {
+  return config.Bool("redis-compatible") && !config.IsSet("history-keep");
+}
+
 std::string_view SaveOriginName(SaveOrigin origin) {
   switch (origin) {
     case SaveOrigin::kServer:
@@ -119,11 +124,12 @@ void SaveScheduler::RunMaintenance() {
   while (true) {
     // The disk is queried outside the mutex, so that a stalled disk does not block INFO.
     const auto free_bytes = core_.file_system().FreeBytes(core_.config().Text("dir"));
+    const uint64_t longest_log = disk_guard_->LongestLogForHistory();
     Task task = Task::kNone;
     SaveOptions options;
     {
       const MutexLock lock(mutex_);
-      task = WaitForTask(free_bytes ? std::optional(*free_bytes) : std::nullopt);
+      task = WaitForTask(free_bytes ? std::optional(*free_bytes) : std::nullopt, longest_log);
       busy_ = task == Task::kSave;
       options = {.turns_log_on = log_enabled_ && core_.log().active() == nullptr,
                  .at_stop = phase_ == Phase::kFinalSaveStarted};
@@ -155,7 +161,8 @@ bool SaveScheduler::HasUrgentTask() const {
 }
 
 // Waits for at most one poll interval.
-SaveScheduler::Task SaveScheduler::WaitForTask(std::optional<uint64_t> free_bytes) {
+SaveScheduler::Task SaveScheduler::WaitForTask(std::optional<uint64_t> free_bytes,
+                                               uint64_t longest_log) {
   HF_CHECK(!busy_);
   const auto deadline = std::chrono::steady_clock::now() + kMaintenancePollInterval;
   while (!HasUrgentTask()) {
@@ -183,7 +190,7 @@ SaveScheduler::Task SaveScheduler::WaitForTask(std::optional<uint64_t> free_byte
     return Task::kSave;
   }
   if (!log_enabled_ || policy_.BackingOff()) return Task::kNone;
-  if (!LogNeedsBase() && !policy_.LogTooLong(free_bytes)) return Task::kNone;
+  if (!LogNeedsBase() && !policy_.LogTooLong(free_bytes, longest_log)) return Task::kNone;
   requested_by_ = LogNeedsBase() ? SaveOrigin::kLogTurnedOn : SaveOrigin::kLogLength;
   return Task::kSave;
 }
@@ -192,6 +199,7 @@ SaveScheduler::Task SaveScheduler::WaitForTask(std::optional<uint64_t> free_byte
 Result<std::unique_ptr<BackgroundRewrite>> SaveScheduler::MakeSave(const SaveOptions& options) {
   if (options.turns_log_on && core_.log().writer() == nullptr)
     HF_TRY_STATUS(directory_.OpenLogAtRunTime());
+  HF_TRY_STATUS(directory_.CheckOwnership());
   HF_TRY_STATUS(directory_.RecreateLogDirectory());
   return runner_.Make(options);
 }
@@ -208,8 +216,9 @@ void SaveScheduler::RunSave(const SaveOptions& options) {
     save_requested_ = false;
     std::swap(origin, requested_by_);
     // SHUTDOWN SAVE writes the RDB file as a client's save does, but a stop keeps the history.
-    releases_history =
-        origin >= SaveOrigin::kClientRewrite && policy_.save_at_stop() != SaveAtStop::kYes;
+    releases_history = origin >= SaveOrigin::kClientRewrite &&
+                       policy_.save_at_stop() != SaveAtStop::kYes &&
+                       (origin != SaveOrigin::kClientSave || !SavesKeepHistory(core_.config()));
     current_save_ = save.get();
     ++saves_begun_;
     if (directory_.has_tier()) {

@@ -150,7 +150,7 @@ class SaveScheduler {
 
   Status StartMaintenance();
   void RunMaintenance() HF_EXCLUDES(mutex_);
-  Task WaitForTask(std::optional<uint64_t> free_bytes) HF_REQUIRES(mutex_);
+  Task WaitForTask(std::optional<uint64_t> free_bytes, uint64_t longest_log) HF_REQUIRES(mutex_);
   bool HasUrgentTask() const HF_REQUIRES(mutex_);
   void RunSave(const SaveOptions& options) HF_EXCLUDES(mutex_);
   void RecordOutcome(const Result<RewriteOutcome>& outcome, SavePolicy::Baseline baseline,

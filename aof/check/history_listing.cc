@@ -127,9 +127,13 @@ Status HistoryListing::Read() {
   }
   HistoryScan scan(fs_, console_, tools_, target_);
   HF_TRY_STATUS(scan.Open());
-  return scan.Read(0, timeline_, [this](const LogBatch& batch, const LogGroup& group) {
+  HF_TRY_STATUS(scan.Read(0, timeline_, [this](const LogBatch& batch, const LogGroup& group) {
     finder_.Add(batch, group, timeline_.previous());
-  });
+  }));
+  // The time of an RDB file says nothing about the writes of Redis that follow it.
+  const Timeline::Stretch& stretch = timeline_.stretches().front();
+  has_times_ = target_.location.manifest.hash_key || stretch.last != stretch.first;
+  return {};
 }
 
 std::string HistoryListing::Wrong(const Status& read) const {
@@ -141,7 +145,7 @@ std::string HistoryListing::Wrong(const Status& read) const {
 Result<bool> HistoryListing::LogMovedOn() const { return LogMoved(fs_, target_.location, nullptr); }
 
 Result<int> HistoryListing::Conclude() {
-  PrintHistory(console_, options_, timeline_, finder_.Finish());
+  PrintHistory(console_, options_, has_times_ ? timeline_ : Timeline(), finder_.Finish());
   const std::vector<Timeline::Stretch>& stretches = timeline_.stretches();
   for (size_t i = 0; i < stretches.size(); ++i) {
     if (stretches[i].damage.empty()) continue;

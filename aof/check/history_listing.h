@@ -35,6 +35,7 @@ class HistoryListing {
   const CheckTools& tools_;
   LogTarget target_;
   Timeline timeline_;
+  bool has_times_ = false;
   DeletionFinder finder_;
 };
 

@@ -15,14 +15,30 @@
 namespace holdfast::aof {
 namespace {
 
-// The writes of a time follow the last start before the first one that is later.
-size_t FirstSegmentToRead(const std::vector<HistorySegment>& segments,
+// The writes of a time follow the last start before the first one that is later. The clock may also
+// have shown that time earlier, before it was set back. A long history is not read for that, unless
+// the beginning of one of its files has a later time.
+size_t FirstSegmentToRead(FileSystem& fs, const std::vector<HistorySegment>& segments,
                           const HistoryRequest& request) {
+  constexpr uint64_t kMostEarlierBytes = uint64_t{16} << 20;
   if (request.frame) return 0;
-  size_t first = 0;
-  while (first + 1 < segments.size() && segments[first].start.unix_ms <= request.unix_ms &&
-         segments[first + 1].start.unix_ms <= request.unix_ms)
-    ++first;
+  std::vector<uint64_t> earlier_bytes;
+  bool is_early = segments.front().start.unix_ms <= request.unix_ms;
+  for (size_t i = 0; is_early && i + 1 < segments.size(); ++i) {
+    is_early = segments[i + 1].start.unix_ms <= request.unix_ms;
+    uint64_t bytes = 0;
+    for (const LogSource& source : segments[i].sources) {
+      const LogFileFacts facts = ReadLogFileFacts(fs, source.path).value_or(LogFileFacts());
+      is_early = is_early && facts.first_frame_ms <= request.unix_ms;
+      bytes += facts.bytes;
+    }
+    if (is_early) earlier_bytes.push_back(bytes);
+  }
+  size_t first = earlier_bytes.size();
+  for (uint64_t bytes = 0; first > 0; --first) {
+    bytes += earlier_bytes[first - 1];
+    if (bytes > kMostEarlierBytes) break;
+  }
   return first;
 }
 
@@ -94,7 +110,7 @@ Result<RestorePlan> PlanRestore(FileSystem& fs, CheckConsole& console, const Che
   HF_TRY_STATUS(scan.Open());
   const std::vector<HistorySegment>& segments = scan.segments();
   Timeline timeline(request);
-  HF_TRY_STATUS(scan.Read(FirstSegmentToRead(segments, request), timeline));
+  HF_TRY_STATUS(scan.Read(FirstSegmentToRead(fs, segments, request), timeline));
   std::optional<HistoryPoint> point = HF_TRY(timeline.Resolve());
   if (!point) {
     point = timeline.first_point();

@@ -21,6 +21,9 @@ from harness.resp import ConnectionLost
 from harness.server_process import ServerProcess, aof_check
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume, enter_mount_namespace
 
+# Without `save` rules, a stop leaves dump.rdb as it is.
+WITHOUT_RULES = COMPATIBLE + ["--save", ""]
+
 
 def dumps_below(folder):
     return [path.read_bytes() for path in Path(folder).rglob("dump.rdb")]
@@ -67,7 +70,7 @@ def case_unknown_file_is_named(binary, folder):
 
 
 def case_known_file_never_replaces_newer_data(binary, folder):
-    with ServerProcess(binary, COMPATIBLE, tempfile.mkdtemp(dir=folder)) as server:
+    with ServerProcess(binary, WITHOUT_RULES, tempfile.mkdtemp(dir=folder)) as server:
         add_keys(server, "saved")
         call(server, "SAVE")
         add_keys(server, "newer")
@@ -77,11 +80,38 @@ def case_known_file_never_replaces_newer_data(binary, folder):
             if not keeps_record:  # The directory now looks like one of version 0.4.0.
                 os.unlink(copy + "/appendonlydir/appendonly.aof.dumps")
                 os.utime(copy + "/dump.rdb", (0, 0))
-            with ServerProcess(binary, COMPATIBLE, copy) as other:
+            with ServerProcess(binary, WITHOUT_RULES, copy) as other:
                 expect("a copy has all keys", keys_of(other) == {"saved", "newer"})
         os.rename(copy + "/dump.rdb", dump_of(server))
         follow_advice(refusal_of(server))
         expect("the advice restores it", keys_of(server.start()) == {"saved"})
+
+
+def case_stop_renews_only_its_own_file(binary, folder):
+    with ServerProcess(binary, COMPATIBLE, tempfile.mkdtemp(dir=folder), start=False) as server:
+        dump_of(server).write_bytes(make_dump("adopted"))
+        add_keys(server.start(), "first")
+        eventually("a warning", lambda: "lacks the newest" in server.output(), PATIENCE_S)
+        server.terminate()
+        expect("the file is current", keys_in_dump(dump_of(server)) == {"adopted", "first"})
+        subprocess.run(["cp", "-a", dump_of(server), folder + "/backup"], check=True)
+        add_keys(server.start(), "second")
+        shut_down(server, "NOSAVE")
+        expect("NOSAVE writes nothing", "second" not in keys_in_dump(dump_of(server)))
+        blocker = Path(server.start().folder, "temp-dump.rdb.partial")
+        blocker.mkdir()
+        expect("a failure does not block the stop", server.terminate() == 0)
+        blocker.rmdir()
+        call(server.start(), "FLUSHALL")
+        server.terminate()
+        time.sleep(0.05)  # The times of files advance in ticks of the kernel's clock.
+        subprocess.run(["cp", "-a", folder + "/backup", dump_of(server)], check=True)
+        expect("a copy that is put back is loaded", keys_of(server.start()) == {"adopted", "first"})
+        add_keys(server, "third")
+        foreign = make_dump("foreign")
+        dump_of(server).write_bytes(foreign)
+        server.terminate()
+        expect("another file stays", dump_of(server).read_bytes() == foreign)
 
 
 def case_restore_keeps_the_other_data(binary, folder):
@@ -123,7 +153,7 @@ def case_export_is_no_restore(binary, folder):
 
 def case_restore_with_chown(binary, folder):
     has_creation_times = subprocess.check_output(["stat", "-c", "%W", folder]).strip() != b"0"
-    with ServerProcess(binary, COMPATIBLE, folder) as server:
+    with ServerProcess(binary, WITHOUT_RULES, folder) as server:
         add_keys(server, "saved")
         call(server, "SAVE")
         backup = shutil.copy(dump_of(server), folder + "/backup")
@@ -292,6 +322,25 @@ def check_full_disk(binary, volume, flags):
         expect("the next save works", keys_in_dump(dump_of(server)) == {"large", "new"})
 
 
+def check_full_cache(binary):
+    volume = Volume("tmpfs", 48)
+    flags = COMPATIBLE + ["--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru"]
+    try:
+        with ServerProcess(binary, flags, tempfile.mkdtemp(dir=volume.path)) as server, \
+                server.connect(timeout_s=PATIENCE_S) as client:
+            for number in itertools.count():
+                client.must("SET", number, os.urandom(50_000))
+                if number % 20 == 0 and b"evicted_keys:0\r" not in client.must("INFO", "stats"):
+                    break
+            for command in (("SAVE",), ("BACKUP", "TO", volume.path + "/backup")):
+                expect(f"{command} is refused", "deletes keys" in client.command(*command))
+            expect("most keys stay", client.must("DBSIZE") > 0.7 * number)
+            client.must("FLUSHALL")
+            eventually("a save fits again", lambda: client.command("SAVE") == "OK", PATIENCE_S)
+    finally:
+        volume.close()
+
+
 def check_mounted_file(binary, folder):
     seed = Path(folder, "dump.rdb")
     seed.write_bytes(make_dump("seed"))
@@ -312,6 +361,7 @@ def case_full_disk_and_mounts(binary, folder):
         return
     try:
         check_mounted_file(binary, folder)
+        check_full_cache(binary)
         for flags in ([], NO_PERSISTENCE + ["--eviction-action", "drop"]):
             check_full_disk(binary, volume, flags)
     finally:

@@ -89,6 +89,7 @@ def check(*arguments, status=0):
                          check=False, timeout=PATIENCE_S)
     expect("aof-check %s exits with %d: %s" % (arguments, run.returncode, run.stdout + run.stderr),
            run.returncode == status)
+    return run.stdout
 
 
 def case_undo_flushall(binary, folder):
@@ -215,13 +216,48 @@ def case_age_and_gaps(binary, folder):
                 expect("the data stays", store.start().must("GET", "key") == b"value")
 
 
-def case_a_checkpoint_without_writes_is_no_history(binary, folder):
-    with Store(binary, folder) as store:
-        store.write("key", 100)
-        store.must("SAVE")
-        store.terminate()
-        store.start().save_by_itself()
-        expect("one checkpoint is left", len(store.files("*.checkpoint")) == 1)
+def case_a_time_without_later_writes(binary, folder):
+    for flags in MODES:
+        with Store(binary, folder, *flags) as store:
+            store.write("key", 100)
+            store.must("SAVE")
+            mark = store.mark()
+            store.must("BACKUP", "TO", tempfile.mkdtemp(dir=folder))
+            store.must("FLUSHALL")
+            store.expect_export(mark)
+
+
+def case_backup_job_of_redis(binary, folder):
+    """With redis-compatible, only an explicit history-keep lets SAVE release the history."""
+    for flags in ((), ("--history-keep", 3600)):
+        with Store(binary, folder, "--redis-compatible", "yes", *flags) as store:
+            store.must("SET", "key", "value")
+            store.must("SAVE")
+            expect("SAVE obeys %s" % (flags,), (store.field("history_bytes") > 0) == (not flags))
+            store.must("COMPACT")
+            expect("COMPACT releases it", store.field("history_bytes") == 0)
+
+
+def case_damaged_start(binary, folder):
+    """The check reads the retained base, or the tables that only the retained checkpoint has."""
+    for flags, pattern in ((DROP, "*.base.aof"), ((), "*.checkpoint/*.sst")):
+        with Store(binary, folder, *flags) as store:
+            store.write("key", 200)
+            store.must("SAVE")
+            path = max(store.files(pattern), key=os.path.getsize)
+            store.must("CONFIG", "SET", "history-keep", "3600 always")
+            store.must("FLUSHALL")
+            store.must("SET", "later", 1)
+            store.must("COMPACT")
+            store.terminate()
+            check(store.folder)
+            with open(path, "r+b") as file:
+                file.seek(os.path.getsize(path) // 2)
+                file.write(b"damaged!")
+            expect("the file is named", os.path.basename(path) in check(store.folder, status=1))
+            check("--fix", "--yes", store.folder)
+            check(store.folder)
+            expect("the data stays", store.start().must("KEYS", "*") == [b"later"])
 
 
 def case_repair_of_a_base(binary, folder):
@@ -292,11 +328,13 @@ def case_backup_without_a_tier(binary, folder):
                 store.must("RPUSH", "list", *range(5000))
                 store.must("BACKUP", "TO", target)
                 check(target)
-                expect("one base is left", len(os.listdir(target + "/appendonlydir")) == 2)
+                expect("one base is left", len(glob.glob(target + "/*/*.base.aof")) == 1)
                 in_place = shutil.copytree(target, "%s-%d" % (target, number))
                 for more, data in ((["--import", target], None), ([], in_place)):
                     with Store(binary, folder, *flags, *more, data=data) as copy:
                         expect("the backup has the data", copy.mark()[1] == store.mark()[1])
+                        expect("only a start on the backup itself warns",
+                               ("is a backup" in copy.output()) == (data is not None))
                 with store.connect() as client:
                     expect("a used directory is refused",
                            "not a backup" in client.command("BACKUP", "TO", in_place))

@@ -364,6 +364,33 @@ def case_listing(options, _):
               ("flushdb", 3, None, None)])
 
 
+def case_expired_since(options, folder):
+    output = os.path.join(folder, "out")
+    with ServerProcess(options.server) as server:
+        names = ("short", "long", "list", "hash")
+        for lifetime_ms in (300, 3000, 30_000):  # A slow machine may need the longer ones.
+            deadline = int(time.time() * 1000) + lifetime_ms
+            send(server, ("SET", "short", 1), ("SET", "long", bytes(2 << 20)),
+                 ("RPUSH", "list", 1), ("HSET", "hash", "brief", 1, "lasting", 2),
+                 ("HPEXPIREAT", "hash", deadline, "FIELDS", 1, "brief"),
+                 *(("PEXPIREAT", name, deadline) for name in names[:3]))
+            before = mark_time()
+            send(server, ("FLUSHALL",))
+            if time.time() * 1000 < deadline:
+                break
+        time.sleep(max(0, deadline / 1000 + 0.01 - time.time()))
+        for option_words, keys, fields in (((), 1, 1), (("--keep-expired",), 4, 2)):
+            run = check("--at", before, *option_words, *EXPORT, output, server.folder)
+            expect("they are counted: " + run.stdout, "3 keys and 1 hash field" in run.stdout)
+            pipe(server, output)
+            os.unlink(output)
+            expect("the option decides",
+                   send(server, ("EXISTS", *names), ("HLEN", "hash")) == [keys, fields])
+        expect("they have no TTL", send(server, *(("TTL", name) for name in names)) == [-1] * 4)
+        run = check("--at", before, "--export", output, server.folder)
+        expect("an export of the log says how to use it", "empty server" in run.stdout)
+
+
 def case_times_and_refusals(options, folder):
     output = os.path.join(folder, "out")
     with ServerProcess(options.server) as server:
@@ -374,7 +401,10 @@ def case_times_and_refusals(options, folder):
             return status or float(re.search(r"time is .*Unix time ([\d.]+)", run.stdout)[1])
         for text in ("2024-07-01 12:30:00 UTC", "2024-07-01T12:30Z", "2024-07-01 14:30",
                      "2024-07-01 2:30 PM", "2024-07-01T18:00:00.999+05:30", "@1719837000",
-                     "2024-07-01 05:30:00 -0700", "2024-07-01 14:30 UTC+2", "1719837000.999123"):
+                     "2024-07-01 05:30:00 -0700", "2024-07-01 14:30 UTC+2", "1719837000.999123",
+                     "01 Jul 2024 14:30:00.999", "Mon Jul  1 14:30:00 CEST 2024",
+                     "Mon Jul  1 02:30:00 PM CEST 2024", "Mon  1 Jul 12:30:00 UTC 2024",
+                     "Mon Jul  1 09:30:00 -03 2024", "Mon, 01 Jul 2024 05:30:00 -0700"):
             expect(f"'{text}' is understood", resolve(text) == 1719837000.999)
         for text, seconds in (("now", 0), ("10 minutes ago", 600), ("an hour ago", 3600),
                               ("1h30m ago", 5400), ("1.5 hours ago", 5400), ("90s ago", 90)):
@@ -385,7 +415,8 @@ def case_times_and_refusals(options, folder):
         for text in ("", "soon", "10 minutes", "5 ms ago", "2024-02-30 10:00", "2024-07-01",
                      "24:00", "14.30", "2024-07-01 10:00 CST", "2024-10-27 02:30",
                      "2024-03-31 02:30", "999999999 weeks ago", "2999-01-01 00:00",
-                     "1719837000000"):
+                     "1719837000000", "Mon Jul  1 14:30:00 CET 2024", "31 Jun 2024 10:00",
+                     "Jul 1 14:30", "1719837000.999@1"):
             resolve(text, status=2)
         send(server, ("SET", "a", 1), ("SAVE",))
         for arguments in (("--at", "now"), ("--match", "*"), ("--match", "*", *RESTORE, output),

@@ -16,7 +16,8 @@ namespace holdfast::aof {
 //   f  FlushTurn                 s  one second passes, then SyncTurn        t  SyncTurn
 //   z  FillTurn                  p  PrepareRotation            r  Rotate (if it is prepared)
 //   R  FinishRotation            d  append a DEL (admitted while the disk is full)
-inline constexpr std::string_view kSteps = "ambfstzprRd";
+//   i  one second passes, then RecordSyncIfIdle
+inline constexpr std::string_view kSteps = "ambfstzprRdi";
 
 class ScriptRun {
  public:
@@ -144,6 +145,9 @@ class ScriptRun {
       case 's':
         harness_.clock.AdvanceMs(1000);
         return log().SyncTurn();
+      case 'i':
+        harness_.clock.AdvanceMs(1000);
+        return log().RecordSyncIfIdle();
       case 't':
         return log().SyncTurn();
       case 'z':

@@ -572,11 +572,13 @@ TEST(NodeCheck, ExportsAPrefixOfTheLogFromTheRightCheckpoint) {
   EXPECT_EQ(ReadOldestSnapshotIndex(site.files, site.config), 2U);
   EXPECT_EQ(ExportOf(site, "4000000000"), "SET a 0 ");
   EXPECT_EQ(ExportOf(site, "4000000001"), "SET a 0 SET b 1 ");
-  EXPECT_EQ(ExportOf(site, "4000000003.499"), "SET a 0 ");
-  EXPECT_EQ(ExportOf(site, "4000000003.500"), "SET a 0 FLUSHALL SET d 3 ");
+  EXPECT_THAT(ExportOf(site, "4000000003.499", aof::kCheckFailed),
+              HasSubstr(": 4000000002.000@4, 4000000002.500@6"));
+  EXPECT_EQ(ExportOf(site, "4000000002.000@4"), "SET a 0 ");
+  EXPECT_EQ(ExportOf(site, "4000000005"), "SET a 0 FLUSHALL SET d 3 ");
   EXPECT_THAT(ExportOf(site, "1", aof::kCheckFailed), HasSubstr("(Unix time 4000000003.500)"));
   EXPECT_THAT(CheckRun({"--stats", site.path}).said,
-              HasSubstr("the last time before it is 4000000003.499"));
+              HasSubstr("the last time before it is 4000000002.000@4"));
 
   Site damaged("damaged");
   const std::string newest = fs::path(site.Newest().path).filename();
@@ -585,7 +587,7 @@ TEST(NodeCheck, ExportsAPrefixOfTheLogFromTheRightCheckpoint) {
     damaged.CopyFrom(site);
     damaged.FlipByte(aof::JoinPath(ManifestDirectory(damaged.config), name), 0);
     EXPECT_EQ(CheckRun({damaged.path}).code, aof::kCheckDamaged);
-    EXPECT_EQ(ExportOf(damaged, "4000000002", aof::kCheckDamaged),
+    EXPECT_EQ(ExportOf(damaged, "4000000002.499", aof::kCheckDamaged),
               name.starts_with("raft") ? "SET a 0 " : "SET a 0 SET b 1 SET c 2 ");
   }
 

@@ -111,7 +111,7 @@ TEST(LogWriterCrashTest, EveryOperationWithAllocatedSpace) {
 // may have happened nevertheless), and then the power goes.
 TEST(LogWriterCrashTest, EveryOperationOfARepair) {
   Counts counts;
-  constexpr const char* kScript = "azafsaafmfbfaprfamftsaft";
+  constexpr const char* kScript = "azafsiaafmfbfaprfamftsiaft";
   for (const SyncPolicy policy : {SyncPolicy::kEverysec, SyncPolicy::kAlways}) {
     for (const uint32_t calls : {sim::kWrite, sim::kSync, sim::kRename, sim::kSyncDirectory}) {
       for (const uint64_t second : {0, 1, 2, 3, 4}) {

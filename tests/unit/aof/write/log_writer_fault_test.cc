@@ -12,7 +12,7 @@ using sim::Fault;
 using sim::PowerCut;
 using sim::SimulatedFileSystem;
 
-constexpr const char* kScript = "azafsaafmfbftaprfamftRsaftdafsd";
+constexpr const char* kScript = "azafsiaafmfbftaprfamftRsiaftdafsd";
 
 struct Counts {
   size_t runs = 0;

@@ -53,6 +53,16 @@ TEST(HistoryPolicyTest, LittleSpaceShortensItInSteps) {
   });
 }
 
+TEST(HistoryPolicyTest, ItMayUseTheFreePartOfMaxDisk) {
+  constexpr uint64_t kMegabytes = uint64_t{1} << 20;
+  const DiskUsage usage{.total = 10 * kMegabytes, .free = 400 * kMegabytes};
+  EXPECT_EQ(HistoryAllowance(usage, 0, false), 40 * kMegabytes);
+  EXPECT_EQ(HistoryAllowance(usage, 200 * kMegabytes, false), 170 * kMegabytes);
+  EXPECT_LT(HistoryAllowance(usage, 4000 * kMegabytes, false), usage.free);
+  EXPECT_EQ(LongestRetainedLog(usage), 20 * kMegabytes);
+  EXPECT_EQ(LongestRetainedLog({.total = 900 * kMegabytes, .free = 100 * kMegabytes}), UINT64_MAX);
+}
+
 TEST(HistoryPolicyTest, ItIsGoneBeforeAnyLimitIsReached) {
   constexpr uint64_t kWholeVolume = 1'000'000'000;
   EXPECT_EQ(HistoryAllowance({.free = kWholeVolume}, 0, false), kWholeVolume / 10);

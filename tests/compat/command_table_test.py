@@ -22,7 +22,7 @@ from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argu
 from server_grammar import ALL_NAMES
 
 # Commands of Redis 7.2 and later, which the oracle (7.0) lacks.
-NEWER = {"client|setinfo", "client|no-touch", "cluster|myshardid", "waitaof"}
+NEWER = {"client|capa", "client|setinfo", "client|no-touch", "cluster|myshardid", "waitaof"}
 NEWER |= {"xackdel", "xcfgset", "xdelex", "xidmprecord", "xnack"}
 NEWER |= {name.lower() for name in family_grammars.NEWER}
 NEWER |= {"delex", "delifeq", "digest", "increx", "msetex", "script|show"}

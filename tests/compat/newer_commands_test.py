@@ -223,6 +223,12 @@ def case_key_flags_and_errors(binary, _):
     expect_same_replies(binary, "redis8", commands + [["LOLWUT", "VERSION", "x"]])
 
 
+def case_client_capa(binary, _):
+    lines = ["CLIENT CAPA redirect", "CLIENT CAPA future REDIRECT", "CLIENT CAPA",
+             "COMMAND INFO client|capa"]
+    expect_same_replies(binary, "valkey", [line.split() for line in lines])
+
+
 def case_scripts_of_valkey(binary, _):
     sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
     library = """#!lua name=a

@@ -96,6 +96,9 @@ void ClientSetInfo(CommandContext& ctx) {
   ctx.reply.Ok();
 }
 
+// A capability only permits the server to do something, so it may ignore all of them.
+void ClientCapa(CommandContext& ctx) { ctx.reply.Ok(); }
+
 void ClientNoEvict(CommandContext& ctx) {
   const auto on = OnOffArgument(ctx);
   if (!on) return;
@@ -150,6 +153,8 @@ void ClientHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "CACHING (YES|NO)",
       "    Whether the keys that the next command reads are remembered (OPTIN, OPTOUT).",
+      "CAPA <capability> [<capability> ...]",
+      "    Announce what the client can handle. This has no effect.",
       "GETNAME",
       "    Name of this connection.",
       "GETREDIR",

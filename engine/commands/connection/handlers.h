@@ -7,6 +7,7 @@ namespace holdfast::commands {
 struct CommandContext;
 
 void ClientCaching(CommandContext& ctx);
+void ClientCapa(CommandContext& ctx);
 void ClientGetName(CommandContext& ctx);
 void ClientGetRedir(CommandContext& ctx);
 void ClientHelp(CommandContext& ctx);

@@ -137,6 +137,9 @@ constexpr ArgumentSpec kClientReplyArguments[] = {{.name = "on_off_skip",
 constexpr ArgumentSpec kClientSetNameArguments[] = {
     {.name = "connection-name", .type = ArgumentType::kString}};
 
+constexpr ArgumentSpec kClientCapaArguments[] = {
+    {.name = "capability", .type = ArgumentType::kString, .flags = kMultiple}};
+
 constexpr ArgumentSpec kClientSetInfoAttrArguments[] = {
     {.name = "libname", .type = ArgumentType::kString, .token = "LIB-NAME"},
     {.name = "libver", .type = ArgumentType::kString, .token = "LIB-VER"}};
@@ -174,6 +177,16 @@ constexpr CommandSpec kClientSubcommands[] = {
      .since = "6.0.0",
      .complexity = "O(1)",
      .arguments = kClientCachingArguments},
+    {.name = "client|capa",
+     .arity = -3,
+     .flags = kNoScript | kLoading | kStale | kAllowBusy,
+     .acl = kAclConnection,
+     .group = Group::kConnection,
+     .handler = ClientCapa,
+     .summary = "Accepts the capabilities that a client announces. None of them has an effect.",
+     .since = "8.0.0",
+     .complexity = "O(1)",
+     .arguments = kClientCapaArguments},
     {.name = "client|getname",
      .arity = 2,
      .flags = kNoScript | kLoading | kStale,

@@ -24,19 +24,13 @@ constexpr std::string_view kUsersUnknownText =
 
 // These show no data and change nothing. Client libraries send some of them when they connect.
 bool ShowsOnlyStatus(const PreparedCommand& command) {
-  constexpr std::string_view kNames[] = {"client|setinfo",
-                                         "client|setname",
-                                         "cluster|info",
-                                         "cluster|myid",
-                                         "cluster|nodes",
-                                         "cluster|shards",
-                                         "cluster|slots",
-                                         "cluster|status",
-                                         "command|docs",
-                                         "info",
-                                         "ping",
-                                         "quit",
-                                         "role"};
+  constexpr std::string_view kNames[] = {"client|capa",    "client|setinfo",
+                                         "client|setname", "cluster|info",
+                                         "cluster|myid",   "cluster|nodes",
+                                         "cluster|shards", "cluster|slots",
+                                         "cluster|status", "command|docs",
+                                         "info",           "ping",
+                                         "quit",           "role"};
   const std::string_view name = command.entry->spec->name;
   if (name == "hello") return command.args.size() <= 2;  // More arguments may be a login.
   return std::ranges::find(kNames, name) != std::end(kNames);

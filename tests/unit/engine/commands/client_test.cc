@@ -136,6 +136,8 @@ TEST_F(ClientTest, NamesAndLibrary) {
 TEST_F(ClientTest, Switches) {
   Expect({{"CLIENT NO-EVICT on", "OK"},
           {"CLIENT NO-TOUCH on", "OK"},
+          {"CLIENT CAPA future redirect", "OK"},
+          {"CLIENT CAPA", "ERR wrong number of arguments for 'client|capa' command"},
           {"CLIENT NO-EVICT maybe", "ERR syntax error"},
           {"CLIENT REPLY maybe", "ERR syntax error"},
           {"CLIENT REPLY on", "OK"}});

@@ -3,11 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <fstream>
 
 #include "engine/acl/default_password.h"
 #include "engine/acl/user_file.h"
 #include "engine/commands/shared/info_view.h"
 #include "engine/commands/spec/absent_commands.h"
+#include "engine/config/loss_report.h"
 #include "engine/config/storage_rules.h"
 #include "engine/core/change_feed.h"
 #include "engine/core/cluster_role.h"
@@ -92,11 +94,40 @@ void WarnOfAbsentCategories(Core& core) {
   }
 }
 
-// These are the modules of Redis and Valkey for JSON documents and Bloom filters.
-bool IsBuiltInModule(std::string_view path) {
-  constexpr std::string_view kNames[] = {"rejson.so", "librejson.so", "redisbloom.so",
-                                         "libvalkey_bloom.so"};
-  return std::ranges::count(kNames, path.substr(path.rfind('/') + 1)) > 0;
+struct SkippedModule {
+  std::string_view file;
+  std::string_view reason;
+};
+
+// The packages and containers of Redis and Valkey load these, whether or not anybody uses them.
+constexpr SkippedModule kSkippedModules[] = {
+    {"rejson.so", "JSON documents are built in"},
+    {"librejson.so", "JSON documents are built in"},
+    {"libjson.so", "JSON documents are built in"},
+    {"redisbloom.so",
+     "Bloom filters are built in; the commands CF.*, CMS.*, TOPK.* and TDIGEST.* are missing"},
+    {"libvalkey_bloom.so", "Bloom filters are built in"},
+    {"libvalkeylua.so", "Lua is built in"},
+    {"redistimeseries.so", "Holdfast cannot load modules of Redis; the commands TS.* are missing"},
+    {"redisearch.so", "Holdfast cannot load modules of Redis; the commands FT.* are missing"},
+    {"libsearch.so", "Holdfast cannot load modules of Valkey; the commands FT.* are missing"}};
+
+// This looks for the name of the entry point, because opening a foreign library would run its code.
+bool IsHoldfastModule(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  for (std::string name; std::getline(file, name, '\0');) {
+    if (name.ends_with("hf_module_load")) return true;
+    if (name == "RedisModule_OnLoad" || name == "ValkeyModule_OnLoad") return false;
+  }
+  return false;
+}
+
+// The result is empty if the module has to be loaded. A user's module may have one of those names.
+std::string_view WhyModuleIsSkipped(const std::string& path) {
+  const std::string_view file = std::string_view(path).substr(path.rfind('/') + 1);
+  const auto* known = std::ranges::find(kSkippedModules, file, &SkippedModule::file);
+  if (known == std::end(kSkippedModules) || IsHoldfastModule(path)) return {};
+  return known->reason;
 }
 
 eviction::DiskContents DiskContentsOf(const DiskLimit& limit) {
@@ -127,6 +158,11 @@ Result<std::unique_ptr<Store>> Store::Create(const StoreParts& parts) {
   store->EnableRebuilds();
   store->persistence_->missing_files().Enable();
   store->persistence_->use_recorder().Enable();
+  if (Logger* logger = store->core_.logger()) {
+    const config::StoreTraits traits{.has_cold_tier = store->cold_tier_ != nullptr,
+                                     .is_cluster_node = store->core_.role() != nullptr};
+    store->subscriptions_.push_back(config::ReportLossChanges(store->config(), traits, *logger));
+  }
   return store;
 }
 
@@ -257,12 +293,9 @@ Status Store::MakeExecution() {
 // loadmodule
 Status Store::LoadModules() {
   for (const std::vector<std::string>& line : config().directives().modules) {
-    if (IsBuiltInModule(line[0])) {
-      core_.Report(
-          LogLevel::kWarning,
-          fmt::format(
-              "loadmodule {} is skipped, because JSON documents and Bloom filters are built in",
-              line[0]));
+    if (const std::string_view reason = WhyModuleIsSkipped(line[0]); !reason.empty()) {
+      core_.Report(LogLevel::kWarning,
+                   fmt::format("loadmodule {} is skipped, because {}", line[0], reason));
       continue;
     }
     const commands::ModuleRequest request{.path = line[0], .args = {line.begin() + 1, line.end()}};

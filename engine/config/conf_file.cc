@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <map>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -135,6 +134,15 @@ std::string_view ValueAdvice(std::span<const std::string> values, bool is_option
   return {};
 }
 
+// Whether Redis 8, Valkey or a module that comes with them has this parameter.
+bool CameLater(std::string_view name) {
+  // A mistyped parameter of TLS must not pass for one of time series.
+  if (name.starts_with("ts-") && FindRow(fmt::format("tl{}", name.substr(1)))) return false;
+  const auto begins_name = [name](std::string_view prefix) { return name.starts_with(prefix); };
+  return std::ranges::count(kLaterNames, name, &LaterName::name) > 0 ||
+         std::ranges::any_of(kModulePrefixes, begins_name);
+}
+
 // Why a line that is no parameter was refused.
 std::string WhyNoDirective(std::string_view name, bool is_option) {
   static constexpr std::pair<std::string_view, std::string_view> kForms[] = {
@@ -147,8 +155,7 @@ std::string WhyNoDirective(std::string_view name, bool is_option) {
     if (name == directive)
       return fmt::format("wrong number of arguments; write '{}{} {}'", dashes, name, form);
   }
-  const auto is_named = [name](const auto& known) { return known.name == name; };
-  if (std::ranges::any_of(kLaterNames, is_named) || std::ranges::any_of(kDeprecated, is_named))
+  if (CameLater(name) || std::ranges::count(kDeprecated, name, &Deprecated::name) > 0)
     return "wrong number of arguments";
   const std::string unknown = is_option ? "unknown option" : "unknown parameter";
   if (const std::string_view slip = SlipInLine(name); !slip.empty())
@@ -233,7 +240,6 @@ class Loader {
     const std::span<const std::string> values = std::span(words).subspan(1);
     if (!TakesManyArguments(row.kind)) {
       if (values.size() != 1) return std::unexpected("wrong number of arguments");
-      if (row.kind == ConfigKind::kNotifyFlags) return ApplyEventClasses(row, values[0]);
       return config_.SetAtStart(row.name, values);
     }
     // save "3600 1 300 100": the words may come in one pair of quotes. But `save ""` has a meaning
@@ -244,15 +250,6 @@ class Loader {
       return config_.SetAtStart(row.name, *inner);
     }
     return config_.SetAtStart(row.name, values);
-  }
-
-  // Redis 8 has classes for overwritten keys and for changes of type, whose events are not sent.
-  Outcome ApplyEventClasses(const ConfigRow& row, std::string letters) {
-    for (const char later : {'o', 'c'}) {
-      if (std::erase(letters, later) > 0)
-        config_.directives().without_effect.push_back(fmt::format("{} {}", row.name, later));
-    }
-    return config_.SetAtStart(row.name, {&letters, 1});
   }
 
   Outcome ApplyDirective(const Words& words) {
@@ -271,9 +268,7 @@ class Loader {
     // Without that data nobody wants the start.
     if (name == "preload-file" && rest.size() == 1 && !rest[0].empty())
       return std::unexpected("this parameter is not supported; use 'import' to load initial data");
-    const bool came_later = std::ranges::any_of(
-        kLaterNames, [&name](const LaterName& later) { return later.name == name; });
-    if (came_later && !rest.empty()) {
+    if (CameLater(name) && !rest.empty()) {
       config_.directives().without_effect.push_back(name);
       return {};
     }
@@ -488,12 +483,9 @@ std::expected<void, ConfError> LoadText(Config& config, FileSystem& files, std::
   return LoadWith({}, config, files, text, source);
 }
 
-std::expected<Directives, ConfError> TryText(FileSystem& files, std::string_view text,
-                                             const std::string& source) {
-  const auto scratch = std::make_unique<Config>();
-  auto loaded = LoadWith({.skips_missing_includes = true}, *scratch, files, text, source);
-  if (!loaded) return std::unexpected(std::move(loaded).error());
-  return std::move(scratch->directives());
+std::expected<void, ConfError> TryText(Config& scratch, FileSystem& files, std::string_view text,
+                                       const std::string& source) {
+  return LoadWith({.skips_missing_includes = true}, scratch, files, text, source);
 }
 
 std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& files,

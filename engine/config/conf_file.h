@@ -54,10 +54,10 @@ std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& fil
 std::expected<void, ConfError> LoadText(Config& config, FileSystem& files, std::string_view text,
                                         const std::string& source);
 
-// Reads `text` as a start would, without changing any configuration, and returns its directives.
-// An included file that does not exist at the moment is skipped.
-std::expected<Directives, ConfError> TryText(FileSystem& files, std::string_view text,
-                                             const std::string& source);
+// Reads `text` into a new configuration, to see what a start would make of it. An included file
+// that does not exist at the moment is skipped.
+std::expected<void, ConfError> TryText(Config& scratch, FileSystem& files, std::string_view text,
+                                       const std::string& source);
 
 // Conf files and ACL files may have 16 MiB. Their readers and their writers all check this.
 Status CheckConfSize(const std::string& path, uint64_t bytes);

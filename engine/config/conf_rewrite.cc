@@ -6,6 +6,7 @@
 #include <deque>
 #include <filesystem>
 #include <map>
+#include <memory>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -165,8 +166,12 @@ std::string LineOf(const ConfigRow& row, const Value& value) {
   const std::string text = ValueText(row, value);
   switch (row.kind) {
     case ConfigKind::kText:
-    case ConfigKind::kNotifyFlags:
       return fmt::format("{} {}", row.name, QuoteArgument(text));
+    case ConfigKind::kNotifyFlags: {
+      // CONFIG GET does not show n beside A, although A does not include it.
+      const bool hides_new = (value.scalar & kNotifyNew) != 0 && !text.contains('n');
+      return fmt::format("{} {}", row.name, QuoteArgument(hides_new ? text + 'n' : text));
+    }
     case ConfigKind::kMemory:
     case ConfigKind::kMemoryOrPercent:
       return fmt::format("{} {}", row.name,
@@ -186,13 +191,28 @@ Value DefaultFor(const Config& config, size_t index) {
   return Value{static_cast<int64_t>(DefaultPolicy(action)), {}};
 }
 
-void PutRow(const Config& config, size_t index, ConfLines& lines) {
+// `loaded` is what a start would make of the new text so far, or null if that is not known yet.
+bool NeedsLine(const Config& config, size_t index, const Value& value, const Config* loaded) {
+  if (value != DefaultFor(config, index)) return true;
+  if (!config.IsSetAt(index)) return false;
+  // A default that comes from the environment may be another one at the next start.
+  if ((kRows[index].flags & kKeptIfSet) != 0 || value != DefaultValue(kRows[index])) return true;
+  // An included file may have another value. The store itself clears `import` and some passwords.
+  if (kRows[index].name == "import" || (kRows[index].flags & kSensitive) != 0) return false;
+  return loaded != nullptr && loaded->IsSetAt(index) && loaded->ValueAt(index) != value;
+}
+
+void PutRow(const Config& config, size_t index, const Config* loaded, ConfLines& lines) {
   const ConfigRow& row = kRows[index];
   const Value value = config.ValueAt(index);
-  const bool kept = (row.flags & kKeptIfSet) != 0 && config.IsSetAt(index);
-  const bool changed = kept || value != DefaultFor(config, index);
-  // There is no line for no primary: one that stands in the file goes.
-  if (row.rule == ConfigRule::kReplicaOf && value.text.empty()) return;
+  const bool changed = NeedsLine(config, index, value, loaded);
+  // A line that was added to the file after the start must not turn a default into a choice.
+  if (!changed && (row.flags & kKeptIfSet) != 0) return;
+  // Having no primary needs a line only if an included file names one.
+  if (row.rule == ConfigRule::kReplicaOf && value.text.empty()) {
+    if (changed) lines.Put(index, "replicaof no one", true);
+    return;
+  }
   if (row.rule == ConfigRule::kSave) return PutSave(value, index, lines);
   if (row.rule == ConfigRule::kOutputBufferLimits)
     return PutOutputBufferLimits(value, index, lines);
@@ -200,6 +220,14 @@ void PutRow(const Config& config, size_t index, ConfLines& lines) {
   constexpr uint16_t kImportRow = RowIndex("import");
   const bool happens_once = index == kImportRow && !config.Bool("import-when-empty");
   lines.Put(index, LineOf(row, value), changed && !happens_once);
+}
+
+std::string ComposeConf(const Config& config, std::string_view old_text, const UserLines& users,
+                        const Config* loaded) {
+  ConfLines lines(old_text);
+  for (size_t i = 0; i < kRowCount; ++i) PutRow(config, i, loaded, lines);
+  if (users) lines.PutUsers(*users);
+  return lines.Finish();
 }
 
 std::string_view DirectoryOf(const std::string& path) {
@@ -229,6 +257,18 @@ struct NewConf {
 };
 
 // The new text goes through the real loader, so that every limit of the loader holds for it.
+Result<std::unique_ptr<Config>> LoadNewConf(FileSystem& files, std::string_view text,
+                                            const std::string& path) {
+  if (const Status fits = CheckConfSize(path, text.size()); !fits)
+    return RewriteError(fits.error());
+  auto loaded = std::make_unique<Config>();
+  if (const auto tried = TryText(*loaded, files, text, path); !tried) {
+    return RewriteError({ErrorCode::kInvalidArgument,
+                         "the new file would be rejected at startup: " + tried.error().Line()});
+  }
+  return loaded;
+}
+
 Result<NewConf> PrepareRewrite(const Config& config, FileSystem& files, const UserLines& users) {
   const std::string path = config.ConfPath();
   if (path.empty()) {
@@ -239,25 +279,17 @@ Result<NewConf> PrepareRewrite(const Config& config, FileSystem& files, const Us
   // A file that was removed since the start is written anew.
   if (!old_text && old_text.error().code != ErrorCode::kNotFound)
     return RewriteError(old_text.error());
-  std::string text = RewriteText(config, old_text.value_or(""), users);
-  if (const Status fits = CheckConfSize(path, text.size()); !fits)
-    return RewriteError(fits.error());
-  auto directives = TryText(files, text, path);
-  if (!directives) {
-    return RewriteError(
-        {ErrorCode::kInvalidArgument,
-         "the new file would be rejected at startup: " + directives.error().Line()});
-  }
-  return NewConf{std::move(text), *std::move(directives)};
+  const std::string draft = RewriteText(config, old_text.value_or(""), users);
+  std::unique_ptr<Config> loaded = HF_TRY(LoadNewConf(files, draft, path));
+  std::string text = ComposeConf(config, old_text.value_or(""), users, loaded.get());
+  if (text != draft) loaded = HF_TRY(LoadNewConf(files, text, path));
+  return NewConf{std::move(text), std::move(loaded->directives())};
 }
 
 }  // namespace
 
 std::string RewriteText(const Config& config, std::string_view old_text, const UserLines& users) {
-  ConfLines lines(old_text);
-  for (size_t i = 0; i < kRowCount; ++i) PutRow(config, i, lines);
-  if (users) lines.PutUsers(*users);
-  return lines.Finish();
+  return ComposeConf(config, old_text, users, nullptr);
 }
 
 Status RewriteConfFile(const Config& config, FileSystem& files, const UserLines& users) {

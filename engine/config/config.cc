@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "engine/config/later_values.h"
 #include "engine/config/storage_rules.h"
 #include "holdfast/check.h"
 #include "holdfast/glob.h"
@@ -46,6 +47,19 @@ std::vector<std::string> SplitAtSpaces(std::string_view value) {
   }
 }
 
+std::vector<std::string> WordsOfSetting(const ConfigRow& row, std::string_view value) {
+  if (TakesManyArguments(row.kind)) return SplitAtSpaces(value);
+  return {std::string(value)};
+}
+
+void ReportLaterValues(const ConfigRow& row, std::string_view value, Logger& logger) {
+  std::vector<std::string> words = WordsOfSetting(row, value);
+  for (const std::string& note : ReplaceLaterValues(row, words)) {
+    logger.Write(holdfast::LogLevel::kWarning,
+                 fmt::format("this value is accepted but has no effect: '{}'", note));
+  }
+}
+
 }  // namespace
 
 std::string AbsolutePath(const std::string& path) {
@@ -75,7 +89,7 @@ void Config::SetDefault(ScalarKey key, int64_t value) {
   DeriveDefaults();
 }
 
-// These defaults follow other parameters. No listener is called when they change.
+// These defaults follow other parameters. Followers learn of a change, but no listener is asked.
 void Config::DeriveDefaults() {
   const auto derive = [this](ScalarKey key, int64_t value) {
     default_scalars_[key.index] = value;
@@ -223,9 +237,8 @@ Status Config::Parse(std::span<const Setting> settings, std::span<const RowMatch
   HF_CHECK(rows.size() == settings.size());
   for (size_t i = 0; i < rows.size(); ++i) {
     const ConfigRow& row = kRows[rows[i].index];
-    const auto words = TakesManyArguments(row.kind)
-                           ? SplitAtSpaces(settings[i].value)
-                           : std::vector<std::string>{std::string(settings[i].value)};
+    std::vector<std::string> words = WordsOfSetting(row, settings[i].value);
+    ReplaceLaterValues(row, words);
     const auto other_name = std::ranges::find(
         changes, rows[i].index, [](const Change& change) { return change.row.index; });
     const bool again = other_name != changes.end();
@@ -249,6 +262,8 @@ Status Config::Set(std::span<const Setting> settings, SetContext context) {
   HF_TRY_STATUS(Parse(settings, rows, changes));
   HF_TRY_STATUS(Apply(rows, changes));
   ReportInert(changes);
+  for (size_t i = 0; i < rows.size() && logger_ != nullptr; ++i)
+    ReportLaterValues(kRows[rows[i].index], settings[i].value, *logger_);
   return {};
 }
 
@@ -286,11 +301,20 @@ std::vector<Config::Call> Config::Concerned(std::span<const Change> changes) con
 Status Config::Apply(std::span<const RowMatch> rows, std::span<const Change> changes) {
   for (const Change& change : changes) Store(change.row.index, change.new_value);
   Status agreed = Ask(changes);
+  // The meaning of a parameter also changes when it is first set, and when its default does.
+  std::vector<Change> followed(changes.begin(), changes.end());
   for (const RowMatch& row : rows) {
-    if (agreed && (kRows[row.index].flags & kKeptIfSet) != 0) set_[row.index] = true;
+    if (agreed && (kRows[row.index].flags & kKeptIfSet) != 0 && !set_[row.index].exchange(true))
+      followed.push_back({row, {}, {}});
   }
+  std::array<int64_t, kRowCount> underived{};
+  std::ranges::copy(scalars_, underived.begin());
   DeriveDefaults();
-  for (const Call& call : Concerned(changes)) {
+  for (size_t i = 0; i < kRowCount; ++i) {
+    if (scalars_[i] != underived[i])
+      followed.push_back({{static_cast<uint16_t>(i), kRows[i].name}, {}, {}});
+  }
+  for (const Call& call : Concerned(followed)) {
     if (call.watch->follower) call.watch->follower(*this);
   }
   return agreed;
@@ -324,8 +348,16 @@ std::expected<void, std::string> Config::SetAtStart(std::string_view name,
   }
   // The first `save` replaces the default, the others add to it.
   const bool append = row->index == kSaveRow && set_[row->index];
-  auto value = ParseValue(kRows[row->index], words, ValueAt(row->index), append);
-  if (!value) return std::unexpected(value.error() + MemoryAdvice(kRows[row->index], words));
+  const ConfigRow& parameter = kRows[row->index];
+  std::vector<std::string> known(words.begin(), words.end());
+  const std::vector<std::string> notes = ReplaceLaterValuesAtStart(parameter, known);
+  auto value = ParseValue(parameter, known, ValueAt(row->index), append);
+  if (!value) return std::unexpected(value.error() + MemoryAdvice(parameter, words));
+  // The notes on an earlier line no longer apply.
+  const std::string prefix = fmt::format("{} ", parameter.name);
+  std::vector<std::string>& ignored = directives_.without_effect;
+  std::erase_if(ignored, [&prefix](const std::string& note) { return note.starts_with(prefix); });
+  ignored.insert(ignored.end(), notes.begin(), notes.end());
   set_[row->index] = true;
   Store(row->index, *value);
   DeriveDefaults();

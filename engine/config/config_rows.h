@@ -137,7 +137,7 @@ consteval int64_t V(E value) {
 inline constexpr ConfigRow kRows[] = {
     // Network
     List(
-        "bind", "", "127.0.0.1 -::1", 0, ConfigRule::kBind,
+        "bind", "", "127.0.0.1 -::1", kKeptIfSet, ConfigRule::kBind,
         "Addresses to listen on. An address with a leading `-` is skipped if it is not available."),
     Int("port", "", 0, 65535, 6379, 0, "TCP port. 0 disables plain TCP."),
     Int("tcp-backlog", "", 0, INT_MAX, 511, kImmutable,
@@ -323,11 +323,11 @@ inline constexpr ConfigRow kRows[] = {
          "you set this parameter."),
     // Memory and the cold tier
     Scalar("maxmemory", ConfigKind::kMemoryOrPercent, ConfigRule::kOfMachine, -100, LLONG_MAX, 0,
-           {}, 0,
+           {}, kKeptIfSet,
            "Memory limit, in bytes or as a percentage. A percentage refers to the machine's memory "
            "or to the cgroup memory limit, whichever is smaller. 0 means no limit."),
     Enum("maxmemory-policy", "", kMaxmemoryPolicyNames, V(MaxmemoryPolicy::kAllkeysAdaptive),
-         kShared,
+         kShared | kKeptIfSet,
          "Which keys are evicted from memory first. With `eviction-action drop` the default is "
          "`noeviction`."),
     Int("maxmemory-samples", "", 1, INT_MAX, 5, 0,

@@ -13,6 +13,9 @@ struct LaterName {
 
 inline constexpr LaterName kLaterNames[] = {
     {"aof-rewrite-cpulist", "aof_rewrite_cpulist"},
+    {"bf.bloom-capacity", "bf-initial-size"},
+    {"bf.bloom-expansion", "bf-expansion-factor"},
+    {"bf.bloom-fp-rate", "bf-error-rate"},
     {"bgsave-cpulist", "bgsave_cpulist"},
     {"bio-cpulist", "bio_cpulist"},
     {"commandlog-execution-slower-than", "slowlog-log-slower-than"},
@@ -37,6 +40,8 @@ inline constexpr LaterName kLaterNames[] = {
     {"cluster-config-save-behavior", ""},
     {"cluster-databases", ""},
     {"cluster-manual-failover-timeout", ""},
+    {"cluster-message-gossip-perc", ""},
+    {"cluster-ping-interval", ""},
     {"cluster-slot-migration-handoff-max-lag-bytes", ""},
     {"cluster-slot-migration-log-max-len", ""},
     {"cluster-slot-migration-max-archived-tasks", ""},
@@ -47,7 +52,10 @@ inline constexpr LaterName kLaterNames[] = {
     {"commandlog-large-request-max-len", ""},
     {"commandlog-reply-larger-than", ""},
     {"commandlog-request-larger-than", ""},
+    {"debug-context", ""},
     {"dual-channel-replication-enabled", ""},
+    {"enable-debug-assert", ""},
+    {"events-per-io-thread", ""},
     {"extended-redis-compatibility", ""},
     {"hash-max-template-entries", ""},
     {"hash-min-template-entries", ""},
@@ -57,13 +65,19 @@ inline constexpr LaterName kLaterNames[] = {
     {"hash-seed", ""},
     {"hide-user-data-from-log", ""},
     {"import-mode", ""},
+    {"io-threads-always-active", ""},
     {"key-memory-histograms", ""},
     {"lazyexpire-nested-arbitrary-keys", ""},
+    {"loading-process-events-interval-bytes", ""},
     {"log-format", ""},
     {"log-timestamp-format", ""},
     {"lookahead", ""},
+    {"lua-enable-insecure-api", ""},
     {"max-new-connections-per-cycle", ""},
     {"max-new-tls-connections-per-cycle", ""},
+    {"min-io-threads-avoid-copy-reply", ""},
+    {"min-string-size-avoid-copy-reply", ""},
+    {"min-string-size-avoid-copy-reply-threaded", ""},
     {"mptcp", ""},
     {"prefetch-batch-max-size", ""},
     {"preload-file", ""},
@@ -83,5 +97,10 @@ inline constexpr LaterName kLaterNames[] = {
     {"tls-expected-peer-name", ""},
     {"vset-force-single-threaded-execution", ""},
 };
+
+// The modules that come with Redis 8 and Valkey have parameters with these prefixes. Those that are
+// not listed above have no effect.
+inline constexpr std::string_view kModulePrefixes[] = {"bf.",     "cf-",     "json.",
+                                                       "search-", "search.", "ts-"};
 
 }  // namespace holdfast::config

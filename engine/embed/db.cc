@@ -13,6 +13,7 @@
 #include "aof/check/scratch_directory.h"
 #include "engine/config/conf_line.h"
 #include "engine/config/config_table.h"
+#include "engine/config/loss_report.h"
 #include "engine/config/storage_rules.h"
 #include "engine/embed/embedded_parts.h"
 #include "engine/embed/embedded_session.h"
@@ -86,6 +87,10 @@ class EmbeddedStore {
   Status Start(const Options& options) {
     HF_TRY_STATUS(parts_.Prepare(options));
     store_ = HF_TRY(Store::Open(parts_.parts()));
+    if (Logger* logger = parts_.parts().logger) {
+      config::ReportLossesAtStart(store_->config(),
+                                  {.has_cold_tier = store_->cold_tier() != nullptr}, *logger);
+    }
     door_ = std::make_shared<SessionDoor>(*store_);
     return exit_.Register({.stop_clients = [this] { StopClientsAtExit(); },
                            .save = [this] { static_cast<void>(Close()); }});
@@ -197,6 +202,7 @@ Status EmbeddedParts::Prepare(const Options& options) {
   if (options.logger != nullptr) {
     logger_.emplace(level_filter_.emplace(config_, *options.logger));
     ReportWithoutEffect(options);
+    config_.ReportTo(*logger_);
     if (options.directory.empty() && expects_files) {
       logger_->Write(LogLevel::kWarning,
                      "The store was opened without a directory, so it persists nothing. The "

@@ -44,8 +44,9 @@ class SharedHost final : public HostProgram {
 
   Store& store_;
   const SharedPaths paths_;
-  // These two describe what the file contains.
+  // These three describe what the file contains.
   std::vector<config::Value> saved_values_;
+  size_t saved_set_count_ = 0;  // Setting a parameter to its default can change its meaning.
   uint64_t saved_users_generation_ = 0;
   bool failing_ = false;
 };

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "aof/posix_file_system.h"
+#include "engine/config/loss_report.h"
 #include "engine/embed/embedded_parts.h"
 #include "engine/embed/exit_registration.h"
 #include "engine/execution/added_commands.h"
@@ -87,6 +88,10 @@ class EmbeddedNode final : private server::HostProgram {
     const auto deadline = std::chrono::steady_clock::now() + cluster.join_timeout;
     HF_TRY_STATUS(PrepareNodeParts(parts_, options, cluster));
     access_->Attach(HF_TRY(StartNode(cluster, deadline)));
+    if (const StoreParts& parts = parts_.parts(); parts.logger != nullptr) {
+      config::ReportLossesAtStart(*parts.config, {.has_cold_tier = true, .is_cluster_node = true},
+                                  *parts.logger);
+    }
     // The node saves its state while it stops, and the Raft log has its acknowledged writes.
     HF_TRY_STATUS(exit_.Register({.stop_clients = [this] { StopAtExit(); }, .save = [] {}}));
     return cluster.on_leader || cluster.on_follower ? callbacks_.Start() : Status();

@@ -196,7 +196,7 @@ TEST_F(ConfFile, WrongLinesAreNamed) {
       {"replicaof a", "wrong number of arguments"},
       {"unixsocketperm 8", "argument couldn't be parsed as an octal number"},
       {"unixsocketperm 1000", "argument must be between 0 and 777 inclusive"},
-      {"io-threads 129", "argument must be between 0 and 128 inclusive"},
+      {"io-threads 257", "argument must be between 0 and 128 inclusive"},
       {"maxmemory 1tb",
        "argument must be a memory value; write a number of bytes, or a size such as 100kb, 1536mb, "
        "1.5gb or 1GiB"}};

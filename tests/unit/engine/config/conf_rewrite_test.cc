@@ -165,7 +165,11 @@ TEST_F(Rewrite, ThePolicyIsWrittenWhereItIsNotTheDefaultOfItsAction) {
   EXPECT_THAT(RewriteText(config, ""), HasSubstr("eviction-action drop\n"));
   const Setting refuse[] = {{"maxmemory-policy", "noeviction"}};
   ASSERT_TRUE(config.Set(refuse));
-  EXPECT_THAT(RewriteText(config, ""), Not(HasSubstr("maxmemory-policy")));
+  EXPECT_THAT(RewriteText(config, ""), HasSubstr("maxmemory-policy noeviction\n"));
+  Config cache;
+  cache.SetDefault("maxmemory-policy", static_cast<int64_t>(MaxmemoryPolicy::kNoEviction));
+  ASSERT_TRUE(cache.Set(drop));
+  EXPECT_THAT(RewriteText(cache, ""), Not(HasSubstr("maxmemory-policy")));
   config.SetDefault("eviction-action", static_cast<int64_t>(EvictionAction::kDrop));
   EXPECT_THAT(RewriteText(config, ""), HasSubstr("eviction-action drop\n")) << "it was chosen";
 }

@@ -1,11 +1,8 @@
 #include "engine/system_clock.h"
 
-#include <sys/random.h>
 #include <time.h>
 
-#include <cerrno>
-
-#include "holdfast/check.h"
+#include "engine/support/kernel_random.h"
 
 namespace holdfast {
 namespace {
@@ -22,16 +19,6 @@ int64_t SystemClock::NowUs() { return Nanoseconds(CLOCK_REALTIME) / 1000; }
 
 int64_t SystemClock::MonotonicNs() { return Nanoseconds(CLOCK_MONOTONIC); }
 
-// So few bytes come whole or, before the kernel has gathered enough at its start, after a wait;
-// only a signal handler may interrupt that.
-uint64_t SystemRandom::NextRandom() {
-  uint64_t number = 0;
-  ssize_t size = 0;
-  do {
-    size = getrandom(&number, sizeof(number), 0);
-  } while (size < 0 && errno == EINTR);
-  HF_CHECK(size == sizeof(number));
-  return number;
-}
+uint64_t SystemRandom::NextRandom() { return KernelRandomNumber(); }
 
 }  // namespace holdfast

@@ -1,11 +1,11 @@
 #include "memtable/json/container.h"
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
 
 #include "holdfast/check.h"
 #include "memtable/json/inline_vector.h"
-#include "memtable/key.h"
 
 namespace holdfast::memtable::json {
 namespace {
@@ -14,6 +14,9 @@ namespace {
 constexpr uint64_t kEntryHasChildren = 1;
 constexpr uint64_t kEntryHasNodes = 2;
 constexpr unsigned kEntryFlagBits = 2;
+// This byte precedes the key of a hash table. No entry begins with it, because no size is 0.
+constexpr char kHashKeyMark = 0;
+static_assert(sizeof(HashSeed) == 16);
 
 bool TakeSizeEntry(std::string_view& node, SizeEntry& entry) {
   uint64_t head = 0;
@@ -64,6 +67,15 @@ Result<uint64_t> SearchSizeTree(Reader& reader, const Container& container, uint
   return true;
 }
 
+// The steps decide whether a command fails, so they must not depend on a random key. With such a
+// key, a search pays for a typical bucket, and for the member if it exists.
+uint64_t StepsOfNameSearch(const Container& object, size_t bucket_bytes, size_t candidates,
+                           std::string_view name, bool found) {
+  const uint64_t member_steps = 4 + name.size() / 256;
+  if (object.LacksHashKey()) return bucket_bytes / 32 + candidates * member_steps;
+  return std::min<uint64_t>(object.children / 6, 4) + (found ? member_steps : 0);
+}
+
 // The stored counts are out of date while the container is being edited.
 Result<Children> ChildrenOfContainer(Reader& reader, const Container& container) {
   if (Record record; !reader.Read(container.rank, record)) return DamagedDocument();
@@ -100,9 +112,16 @@ Result<SizeEntries> DecodeSizeNode(std::string_view node) {
   return entries;
 }
 
-// The key is fixed, because documents are also built where no store is known. Names that are chosen
-// to share a bucket make a search pass their entries, which costs less than passing the members.
-uint32_t HashOfMember(std::string_view name) { return static_cast<uint32_t>(KeyedHash({}, name)); }
+bool HasHashKey(const Record& object) {
+  std::string_view rest = object.string;
+  uint64_t nodes = 0;
+  uint64_t buckets = 0;
+  return TakeCount(rest, nodes) && TakeCount(rest, buckets) && rest.starts_with(kHashKeyMark);
+}
+
+uint32_t HashOfMember(const HashSeed& key, std::string_view name) {
+  return static_cast<uint32_t>(KeyedHash(key, name));
+}
 
 // This is linear hashing, so the table grows and shrinks by one bucket at a time.
 uint64_t BucketOfHash(uint32_t hash, uint64_t buckets) {
@@ -137,9 +156,27 @@ Result<Container> Container::Of(uint64_t rank, const Record& record) {
       container.nodes + container.buckets > record.descendants - record.children ||
       (container.buckets > 0) != (record.kind == Kind::kObject))
     return DamagedDocument();
+  if (rest.front() == kHashKeyMark) {
+    if (container.buckets == 0 || rest.size() <= 1 + sizeof(HashSeed)) return DamagedDocument();
+    std::memcpy(&container.hash_key, rest.data() + 1, sizeof(HashSeed));
+    rest.remove_prefix(1 + sizeof(HashSeed));
+  }
   container.child_records -= container.nodes + container.buckets;
   container.root = rest;
   return container;
+}
+
+std::string Container::EncodeIndex() const {
+  HF_CHECK(HasIndex());
+  std::string index;
+  AppendCount(index, nodes);
+  AppendCount(index, buckets);
+  if (buckets > 0 && !LacksHashKey()) {
+    index += kHashKeyMark;
+    index.append(reinterpret_cast<const char*>(&hash_key), sizeof(hash_key));
+  }
+  index += root;
+  return index;
 }
 
 Result<Container> Container::At(Reader& reader, uint64_t rank) {
@@ -178,17 +215,20 @@ Result<std::optional<ChildRange>> Container::FindMember(Reader& reader, std::str
     }
     return std::nullopt;
   }
-  const uint32_t hash = HashOfMember(name);
+  const uint32_t hash = HashOfMember(hash_key, name);
   const std::string_view bucket =
       HF_TRY(ReadIndexRecord(reader, RankOfBucket(BucketOfHash(hash, buckets))));
   InlineVector<uint64_t, 4> candidates;
   if (!SearchNameBucket(bucket, hash, candidates)) return DamagedDocument();
-  if (steps != nullptr) *steps += bucket.size() / 32 + candidates.size() * (4 + name.size() / 256);
-  for (size_t i = 0; i < candidates.size(); ++i) {
+  const size_t bucket_bytes = bucket.size();
+  std::optional<ChildRange> found;
+  for (size_t i = 0; i < candidates.size() && !found; ++i) {
     const ChildRange child = HF_TRY(ReadChild(reader, *this, candidates[i], member));
-    if (member.name == name) return child;
+    if (member.name == name) found = child;
   }
-  return std::nullopt;
+  if (steps != nullptr)
+    *steps += StepsOfNameSearch(*this, bucket_bytes, candidates.size(), name, found.has_value());
+  return found;
 }
 
 }  // namespace holdfast::memtable::json

@@ -5,6 +5,9 @@
 // object also has a hash table from names to positions. The index has no absolute ranks, so it is
 // copied, moved and deleted with its container. A container without one is searched linearly.
 //
+// Each hash table has a random key, so that nobody can choose names that collide. The tables of
+// version 0.5.0 have no key, and get one at their first edit.
+//
 // These are plain values and functions for the thread of the reader. They fail only if the document
 // is damaged.
 #pragma once
@@ -19,6 +22,7 @@
 #include "holdfast/result.h"
 #include "memtable/json/reader.h"
 #include "memtable/json/record.h"
+#include "memtable/key.h"
 
 namespace holdfast::memtable::json {
 
@@ -28,9 +32,14 @@ constexpr bool IsWide(Kind kind, uint64_t children, uint64_t records = 0) {
   return children >= (records > 1024 ? 8U : kind == Kind::kArray ? 32U : 128U);
 }
 
-// An array needs no index while each of its elements is a single record.
+// Whether the object, which has an index, also has a key for its hash table.
+bool HasHashKey(const Record& object);
+
+// Whether an edit would build the container's index or its hash table. An array needs no index
+// while each of its elements is a single record.
 inline bool LacksIndex(const Record& record) {
-  return IsWide(record.kind, record.children, 1 + record.descendants) && !record.HasIndex() &&
+  if (record.HasIndex()) return record.kind == Kind::kObject && !HasHashKey(record);
+  return IsWide(record.kind, record.children, 1 + record.descendants) &&
          (record.kind == Kind::kObject || record.descendants > record.children);
 }
 
@@ -52,7 +61,7 @@ struct NameEntry {
   uint32_t hash = 0;
   uint64_t index = 0;
 };
-uint32_t HashOfMember(std::string_view name);
+uint32_t HashOfMember(const HashSeed& key, std::string_view name);
 uint64_t BucketOfHash(uint32_t hash, uint64_t buckets);
 void AppendNameEntry(std::string& bucket, const NameEntry& entry);
 [[nodiscard]] bool TakeNameEntry(std::string_view& bucket, NameEntry& entry);
@@ -81,7 +90,11 @@ struct Container {
   Result<std::optional<ChildRange>> FindMember(Reader& reader, std::string_view name,
                                                uint64_t* steps = nullptr) const;
 
+  // Returns the description of the index that belongs into the container's record.
+  std::string EncodeIndex() const;
+
   bool HasIndex() const { return !root.empty(); }
+  bool LacksHashKey() const { return buckets > 0 && hash_key == HashSeed(); }
   bool IsFlatArray() const { return kind == Kind::kArray && child_records == children; }
   uint64_t children_end() const { return rank + 1 + child_records; }
   uint64_t RankOfBucket(uint64_t bucket) const { return children_end() + nodes + bucket; }
@@ -93,6 +106,7 @@ struct Container {
   uint64_t child_records = 0;  // This counts the children and all that lies below them.
   uint64_t nodes = 0;          // This counts the nodes of the size tree, except for its root.
   uint64_t buckets = 0;
+  HashSeed hash_key = {};
   std::string root = {};
 };
 

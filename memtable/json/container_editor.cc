@@ -31,6 +31,10 @@ void ContainerEditor::IndexFlatArray() {
 
 // It goes by the records before the edit, because a plan knows only those.
 Status ContainerEditor::IndexIfWide() {
+  if (container_.LacksHashKey() && store_.WantsIndexes()) {
+    changed_ = true;
+    return IndexWriter(store_, container_).RebuildTable();
+  }
   if (!IsWide(container_.kind, container_.children, records_before_) || container_.HasIndex() ||
       container_.IsFlatArray() || !store_.WantsIndexes())
     return {};
@@ -83,7 +87,7 @@ Status ContainerEditor::AddMember(std::string_view name, const NewChildren& memb
   HF_TRY_STATUS(Replace({container_.children, container_.children_end(), 0}, 0, member));
   if (!container_.HasIndex()) return {};
   IndexWriter index(store_, container_);
-  HF_TRY_STATUS(index.AddName({HashOfMember(name), container_.children - 1}));
+  HF_TRY_STATUS(index.AddName({HashOfMember(container_.hash_key, name), container_.children - 1}));
   return index.ResizeTable();
 }
 
@@ -123,7 +127,7 @@ Status ContainerEditor::MoveLastMember(const ChildRange& last, const ChildRange&
 Result<NameEntry> ContainerEditor::NameEntryOf(const ChildRange& member) {
   Record record;
   if (!store_.reader().Read(member.rank, record)) return DamagedDocument();
-  return NameEntry{HashOfMember(record.name), member.index};
+  return NameEntry{HashOfMember(container_.hash_key, record.name), member.index};
 }
 
 Status ContainerEditor::RemoveMember(const ChildRange& member) {
@@ -162,11 +166,8 @@ Result<SizeChange> ContainerEditor::Finish() {
   if (!changed_) return change;
   HF_CHECK(container_.HasIndex() || container_.nodes + container_.buckets == 0);
   std::string index;
-  if (container_.HasIndex() && (container_.nodes > 0 || !container_.IsFlatArray())) {
-    AppendCount(index, container_.nodes);
-    AppendCount(index, container_.buckets);
-    index += container_.root;
-  }
+  if (container_.HasIndex() && (container_.nodes > 0 || !container_.IsFlatArray()))
+    index = container_.EncodeIndex();
   Record record = Record::Container(container_.kind, container_.children, change.after - 1);
   record.precision = precision_;
   record.string = index;

@@ -2,7 +2,7 @@
 //
 // An edit moves only the records behind it. The caller passes the result of Finish to the editor of
 // the parent. A wide container that has no index gets one when it is edited, which also converts
-// the documents of version 0.4.0.
+// the documents of version 0.4.0. A hash table without a key is rebuilt at the same moments.
 //
 // An editor lives on the stack of the store's thread, and fails only if the document is damaged.
 #pragma once

@@ -28,6 +28,10 @@ uint64_t BucketsForMembers(uint64_t buckets, uint64_t members) {
 // Returns the bucket from which this one is split, and into which it is merged.
 uint64_t ParentBucket(uint64_t bucket) { return bucket - std::bit_floor(bucket); }
 
+void AddToNameTable(std::span<std::string> table, const NameEntry& entry) {
+  AppendNameEntry(table[BucketOfHash(entry.hash, table.size())], entry);
+}
+
 std::string EncodeSizeNode(std::span<const SizeEntry> entries) {
   HF_CHECK(entries.size() <= kMostSizeEntries);
   std::string node;
@@ -65,6 +69,7 @@ Status IndexWriter::Build() {
   HF_CHECK(!container_.HasIndex() && container_.children > 0 && container_.buckets == 0);
   const bool has_names = container_.kind == Kind::kObject;
   std::vector<std::string> table(has_names ? container_.children / kMostNamesPerBucket + 1 : 0);
+  if (has_names) container_.hash_key = store_.NewHashKey();
   SizeEntries sizes;
   uint64_t stored = 0;
   uint64_t rank = container_.rank + 1;
@@ -72,10 +77,7 @@ Status IndexWriter::Build() {
   for (uint64_t index = 0; index < container_.children; ++index) {
     if (!store_.reader().Read(rank, child)) return DamagedDocument();
     rank += 1 + child.descendants;
-    if (has_names) {
-      const uint32_t hash = HashOfMember(child.name);
-      AppendNameEntry(table[BucketOfHash(hash, table.size())], {hash, index});
-    }
+    if (has_names) AddToNameTable(table, {HashOfMember(container_.hash_key, child.name), index});
     AppendSizes(sizes, 1, 1 + child.descendants);
     if (sizes.size() < kBatchEntries && index + 1 < container_.children) continue;
     HF_TRY_STATUS(ReplaceSizes(std::exchange(stored, index + 1), 0, sizes));
@@ -86,6 +88,23 @@ Status IndexWriter::Build() {
     Put(container_.end(), 0, std::exchange(bucket, {}));
     ++container_.buckets;
   }
+  return {};
+}
+
+Status IndexWriter::RebuildTable() {
+  HF_CHECK(container_.kind == Kind::kObject && container_.buckets > 0);
+  container_.hash_key = store_.NewHashKey();
+  std::vector<std::string> table(container_.buckets);
+  uint64_t rank = container_.rank + 1;
+  Record member;
+  for (uint64_t index = 0; index < container_.children; ++index) {
+    if (!store_.reader().Read(rank, member)) return DamagedDocument();
+    rank += 1 + member.descendants;
+    AddToNameTable(table, {HashOfMember(container_.hash_key, member.name), index});
+  }
+  if (rank != container_.children_end()) return DamagedDocument();
+  for (uint64_t bucket = 0; bucket < table.size(); ++bucket)
+    Put(container_.RankOfBucket(bucket), 1, std::exchange(table[bucket], {}));
   return {};
 }
 

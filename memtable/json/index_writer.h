@@ -25,6 +25,9 @@ class IndexWriter {
 
   // Gives the container its index. It reads the first record of each child.
   Status Build();
+  // Gives an object's hash table a new key. It reads the first record of each member. The number of
+  // buckets stays, so every record keeps its rank.
+  Status RebuildTable();
   // Replaces the sizes of `count` children. It reads no node that lies wholly within that range.
   Status ReplaceSizes(uint64_t first, uint64_t count, std::span<const SizeEntry> added);
   Status AddName(const NameEntry& entry);

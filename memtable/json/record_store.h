@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <string_view>
 
+#include "engine/support/kernel_random.h"
 #include "memtable/json/reader.h"
+#include "memtable/key.h"
 
 namespace holdfast::memtable::json {
 
@@ -18,6 +20,9 @@ class RecordStore {
   virtual void Write(uint64_t first, uint64_t count, std::string_view codes) = 0;
   // Whether the document is large enough for its wide containers to get indexes.
   virtual bool WantsIndexes() = 0;
+  // Returns the key for the hash table of an object. Each copy of a document may have other keys,
+  // so no result of a command may depend on them.
+  virtual HashSeed NewHashKey() { return {KernelRandomNumber(), KernelRandomNumber()}; }
 
  protected:
   ~RecordStore() = default;

@@ -85,7 +85,8 @@ std::optional<std::vector<std::string_view>> TakeUnknownFeatures(ByteParser& par
       return std::nullopt;
     if (!std::ranges::binary_search(kCheckpointFeatures, name) && name != kLostKeysFeature &&
         name != kSharedSettingsFeature && name != kSlotMapFeature &&
-        name != kSeparateStringsFeature && name != kJsonIndexFeature && !IsTypeFeature(name))
+        name != kSeparateStringsFeature && name != kJsonIndexFeature &&
+        name != kJsonHashKeysFeature && !IsTypeFeature(name))
       unknown.push_back(name);
     previous = name;
   }
@@ -180,6 +181,7 @@ std::string FormatCheckpoint(const CheckpointMetadata& metadata) {
   if (ListsTextFile(metadata, kMapFile)) features.insert(kSlotMapFeature);
   if (ListsTextFile(metadata, kStringsFile)) features.insert(kSeparateStringsFeature);
   if (ListsTextFile(metadata, kJsonIndexFile)) features.insert(kJsonIndexFeature);
+  if (ListsTextFile(metadata, kJsonHashKeysFile)) features.insert(kJsonHashKeysFeature);
   for (const std::string_view feature : TypeFeaturesOf(metadata)) features.insert(feature);
   AppendVarint(out, features.size());
   for (const std::string_view feature : features) {

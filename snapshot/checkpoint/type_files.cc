@@ -40,8 +40,9 @@ Status PutTypeFiles(FileSystem& files, const std::string& checkpoint,
   for (const TypeExample& example : examples) {
     HF_TRY_STATUS(PutTextFile(files, checkpoint, NameOfTypeFile(example.type),
                               ColdKeyBound(example.space, example.order)));
-    if (example.type == memtable::ValueType::kJson)
-      HF_TRY_STATUS(PutTextFile(files, checkpoint, kJsonIndexFile, kJsonIndexFeature));
+    if (example.type != memtable::ValueType::kJson) continue;
+    HF_TRY_STATUS(PutTextFile(files, checkpoint, kJsonIndexFile, kJsonIndexFeature));
+    HF_TRY_STATUS(PutTextFile(files, checkpoint, kJsonHashKeysFile, kJsonHashKeysFeature));
   }
   return {};
 }

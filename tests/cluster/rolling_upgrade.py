@@ -7,13 +7,14 @@ The servers begin as the older program, with data of several times `maxmemory`. 
 that no acknowledged write is lost or doubled, and that all servers end with the same data.
 
 The upgraded cluster is raised to level 2. An old node that needs a snapshot loads it. If its
-version is 0.3.0 or 0.4.0, the leader asks for its upgrade instead. This script is run by hand.
+version is 0.3.0 to 0.5.0, the leader asks for its upgrade instead. This script is run by hand.
 
 This command runs a longer campaign:
 
   rolling_upgrade.py --old-server PATH --times 10 --writes 2000
 """
 
+import json
 import os
 import random
 import re
@@ -36,8 +37,10 @@ from shard_waiting_cases import set_rate
 
 VALUE_BYTES = 16 << 10
 OLDEST_VERSION = (0, 3)  # It supports only level 1.
-# These versions log this text when they refuse a snapshot that has strings of VALUE_BYTES.
-SNAPSHOT_REFUSALS = {(0, 3): "format version 3", (0, 4): "feature 'separate-strings'"}
+# These versions log this text when they refuse a snapshot that has strings of VALUE_BYTES. Only
+# a JSON document makes version 0.5.0 refuse it.
+SNAPSHOT_REFUSALS = {(0, 3): "format version 3", (0, 4): "feature 'separate-strings'",
+                     (0, 5): "feature 'json-hash-keys'"}
 
 
 class Upgrade:
@@ -247,6 +250,9 @@ def case_cluster_with_an_old_node_that_falls_behind(upgrade):
         def asks_for_upgrade():
             return b"upgrade this node" in leader.retry("CLUSTER", "STATUS")
         leader.retry("SET", "followed", 1)
+        if version_of(upgrade.old) == (0, 5):
+            raise_level(cluster)
+            leader.retry("JSON.SET", "wide", "$", json.dumps(dict.fromkeys(range(2000), 1)))
         leader.save()
         cluster.expect_equal_digests()
         expect("a node that follows the log needs no upgrade", not asks_for_upgrade())

@@ -59,6 +59,7 @@ def listed_features(server):
         names.append(content[at + 1:at + 1 + content[at]].decode())
         at += 1 + content[at]
     expect("documents may have indexes", ("json-index" in names) == ("json" in names))
+    expect("indexes may have keys", ("json-hash-keys" in names) == ("json" in names))
     return [name for name in names if name in ("bloom", "json")]
 
 

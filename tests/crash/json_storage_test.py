@@ -369,6 +369,19 @@ def case_one_field_of_a_cold_document(fixture):
     expect("there was no page fault", figure(server, "cold_page_faults") == 0)
 
 
+def case_results_do_not_depend_on_hash_keys(fixture):
+    """Each server draws other keys for the indexes of its objects."""
+    wide = {"m%d" % number: number for number in range(3000)}
+    patch = {"m%d" % number: None if number % 2 else {"n": 1} for number in range(2000, 4000)}
+    commands = [("JSON.SET", "d", "$", text_of(wide)), ("JSON.MERGE", "d", "$", text_of(patch)),
+                ("JSON.DEL", "d", "$[?@ < 2000]"), ("JSON.GET", "d"), ("JSON.OBJKEYS", "d"),
+                ("JSON.DEBUG", "MEMORY", "d"), ("DUMP", "d"), ("DEBUG", "DIGEST")]
+    clients = [fixture.start()[1] for _ in range(3)]
+    for command in commands:
+        first, *others = [client.must(*command) for client in clients]
+        expect(command[0] + " gives one reply", all(reply == first for reply in others))
+
+
 def run_case(case, options, _folder):
     with contextlib.ExitStack() as stack:
         case(Fixture(options, stack))

@@ -118,6 +118,14 @@ Status TellMemberNames(Query& query, Inspection& found) {
 }
 
 // Sizes are those of the records, so they differ from Redis's.
+// The header of a bucket varies with its length, and so with the random key of its table. A typical
+// header is counted instead, so that all copies of a document give the same reply.
+uint64_t ReportedRecordBytes(const Record& record) {
+  constexpr uint64_t kIndexHeaderBytes = 3;
+  return record.is_index ? kIndexHeaderBytes + record.string.size()
+                         : json::RecordCode(record).size();
+}
+
 Status TellSizes(Query& query, Inspection& found) {
   if (!query.Exists() && found.is_legacy()) return query.ReplyInteger(0);
   if (query.Exists()) HF_TRY_STATUS(found.Find(Reads::kWholeValue));
@@ -129,7 +137,7 @@ Status TellSizes(Query& query, Inspection& found) {
     Record record;
     for (uint64_t i = 1; i <= first.descendants; ++i) {
       if (!found.reader().Read(position.rank + i, record)) return json::DamagedDocument();
-      bytes += json::RecordCode(record).size();
+      bytes += ReportedRecordBytes(record);
     }
     return query.ReplyInteger(bytes);
   });

@@ -170,6 +170,7 @@ class PathPages {
         ranges_.push_back(container_);
       return {};
     }
+    if (container.LacksHashKey()) ranges_.push_back(container_);  // The edit rebuilds the table.
     // Each edit of JSON.MSET changes what the next one touches.
     const bool is_complete = HF_TRY(json::ReadSizesToEdit(reader, container, index, added));
     needs_window_ |= !is_complete || use_.shares > 1;

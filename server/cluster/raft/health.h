@@ -60,6 +60,7 @@ inline constexpr uint64_t kWantsNewerSnapshotBit = 0x800;
 inline constexpr uint64_t kDiskIsFullBit = 0x1000;
 inline constexpr uint64_t kReadsSeparateStringsBit = 0x2000;
 inline constexpr uint64_t kIdentifiesSenderBit = 0x4000;
+inline constexpr uint64_t kReadsJsonHashKeysBit = 0x8000;
 // These bits are 0 if the room is not limited, and otherwise one more than its number of bits.
 inline constexpr int kDataRoomShift = 16;
 inline constexpr uint64_t kDataRoomBits = 0x3f;
@@ -76,13 +77,15 @@ inline uint64_t DecodeDataRoom(uint64_t code) {
 // A node also sets the bits of the earlier generations, because an older leader knows only those.
 inline uint64_t EncodeCheckpointGeneration(CheckpointGeneration generation) {
   return (generation >= CheckpointGeneration::kWithFeatures ? kReadsCheckpointFeaturesBit : 0) |
-         (generation >= CheckpointGeneration::kSeparateStrings ? kReadsSeparateStringsBit : 0);
+         (generation >= CheckpointGeneration::kSeparateStrings ? kReadsSeparateStringsBit : 0) |
+         (generation >= CheckpointGeneration::kJsonHashKeys ? kReadsJsonHashKeysBit : 0);
 }
 
 inline CheckpointGeneration DecodeCheckpointGeneration(uint64_t bits) {
   if ((bits & kReadsCheckpointFeaturesBit) == 0) return CheckpointGeneration::kWithoutFeatures;
   if ((bits & kReadsSeparateStringsBit) == 0) return CheckpointGeneration::kWithFeatures;
-  return CheckpointGeneration::kSeparateStrings;
+  if ((bits & kReadsJsonHashKeysBit) == 0) return CheckpointGeneration::kSeparateStrings;
+  return CheckpointGeneration::kJsonHashKeys;
 }
 
 inline void AddCondition(FollowerReport& report, const FollowerCondition& condition) {

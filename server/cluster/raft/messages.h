@@ -73,8 +73,9 @@ struct ProbeResult {
 enum class CheckpointGeneration : uint8_t {
   kWithoutFeatures,  // Version 0.3.0 refuses every checkpoint that lists features.
   kWithFeatures,     // Version 0.4.0 does not know the feature `separate-strings`.
-  kSeparateStrings,
-  kNewest = kSeparateStrings,
+  kSeparateStrings,  // Version 0.5.0 does not know the feature `json-hash-keys`.
+  kJsonHashKeys,
+  kNewest = kJsonHashKeys,
 };
 
 // Followers send this periodically. It also carries a FollowerCondition (health.h).

@@ -1085,12 +1085,13 @@ TEST(CheckpointGenerationTest, TheReportsOfEachReleaseAreUnderstood) {
   const auto generation_of = [](FollowerReport report) {
     return TakeCondition(report).checkpoint_generation;
   };
-  // These are the reports of healthy nodes of versions 0.3.0 and 0.4.0.
+  // These are the reports of healthy nodes of versions 0.3.0, 0.4.0 and 0.5.0.
   EXPECT_EQ(generation_of({.snapshot_done_bytes = 0}), CheckpointGeneration::kWithoutFeatures);
   EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x200}), CheckpointGeneration::kWithFeatures);
+  EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x6200}), CheckpointGeneration::kSeparateStrings);
   FollowerReport own;
   AddCondition(own, {});
-  EXPECT_EQ(own.snapshot_done_bytes, 0x6200U);  // A leader of version 0.4.0 looks for 0x200.
+  EXPECT_EQ(own.snapshot_done_bytes, 0xe200U);  // A leader of version 0.4.0 looks for 0x200.
   EXPECT_EQ(generation_of(own), CheckpointGeneration::kNewest);
   // A node that is receiving the files of a snapshot has accepted its metadata.
   EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x200, .snapshot_total_bytes = 0x400}),

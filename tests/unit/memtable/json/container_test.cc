@@ -35,6 +35,7 @@ class EditedTree final : public RecordStore {
     written_bytes += codes.size();
   }
   bool WantsIndexes() override { return true; }
+  HashSeed NewHashKey() override { return hash_key; }
 
   std::shared_ptr<WatchedPieces> Evict() {
     auto pieces = std::make_shared<WatchedPieces>();
@@ -54,6 +55,7 @@ class EditedTree final : public RecordStore {
   }
 
   uint64_t written_bytes = 0;
+  HashSeed hash_key = {1, 2};  // Zeros give the tables of version 0.5.0.
 
  private:
   const PageOrder order_ = PageOrder::Of(ValueType::kJson, {});
@@ -186,10 +188,11 @@ TEST(JsonContainerTest, LookupsTakeFewSteps) {
 
 TEST(JsonContainerTest, NamesWithOneHashAreToldApart) {
   ContainerModel model{true, SeededRandom(1)};
-  ASSERT_EQ(HashOfMember("n37663"), HashOfMember("n45124"));
+  ASSERT_EQ(HashOfMember({}, "n37663"), HashOfMember({}, "n45124"));
   model.children = model.NewChildTexts(200);
   model.children.insert(model.children.begin(), {R"("n37663":1)", R"("n45124":2)"});
   EditedTree tree(model.TextOf(model.children));
+  tree.hash_key = {};
   ASSERT_TRUE(IndexValue(tree, 0));
   EXPECT_EQ(Selected(tree.reader(), "$['n45124','n37663']"), "[2,1]");
   ContainerEditor editor = ContainerEditor::Open(tree, 0).value();
@@ -198,14 +201,29 @@ TEST(JsonContainerTest, NamesWithOneHashAreToldApart) {
   EXPECT_EQ(Selected(tree.reader(), "$['n45124','n37663']"), "[1]");
 }
 
-TEST(JsonContainerTest, NamesThatShareABucketCostSteps) {
+// Without a key, the hashes of these names are multiples of the divisor.
+ContainerModel ObjectOfChosenNames(uint32_t divisor) {
+  ContainerModel model{true, SeededRandom(1)};
+  for (int i = 0; model.children.size() < 1500; ++i) {
+    const std::string name = "n" + std::to_string(i);
+    if (HashOfMember({}, name) % divisor == 0) model.children.push_back('"' + name + "\":0");
+  }
+  return model;
+}
+
+size_t LargestBucketBytes(Reader& reader) {
+  const Container object = Container::At(reader, 0).value();
+  size_t bytes = 0;
+  for (uint64_t bucket = 0; bucket < object.buckets; ++bucket)
+    bytes = std::max(bytes, ReadIndexRecord(reader, object.RankOfBucket(bucket)).value().size());
+  return bytes;
+}
+
+TEST(JsonContainerTest, WithoutAKeyNamesThatShareABucketCostSteps) {
   for (const uint32_t divisor : {1U, 64U}) {
-    ContainerModel model{true, SeededRandom(1)};
-    for (int i = 0; model.children.size() < 1500; ++i) {
-      const std::string name = "n" + std::to_string(i);
-      if (HashOfMember(name) % divisor == 0) model.children.push_back('"' + name + "\":0");
-    }
+    const ContainerModel model = ObjectOfChosenNames(divisor);
     EditedTree tree(model.TextOf(model.children));
+    tree.hash_key = {};
     ASSERT_TRUE(IndexValue(tree, 0));
     model.ExpectChild(tree, 1499);
     uint64_t steps = 100'000;
@@ -213,6 +231,47 @@ TEST(JsonContainerTest, NamesThatShareABucketCostSteps) {
         Selected(tree.reader(), "$[?$." + model.NameAt(0) + " == 1]", {.spare_steps = &steps}),
         divisor == 1 ? "[]" : TooManySteps().error().message);
   }
+}
+
+TEST(JsonContainerTest, ATableWithoutAKeyGetsOneAtItsFirstEdit) {
+  ContainerModel model = ObjectOfChosenNames(64);
+  EditedTree tree(model.TextOf(model.children));
+  tree.hash_key = {};
+  ASSERT_TRUE(IndexValue(tree, 0));
+  ASSERT_GT(LargestBucketBytes(tree.reader()), 7000U);
+  tree.hash_key = {3, 4};
+  EditBoth(tree, model, 1, 1);
+  EXPECT_LT(LargestBucketBytes(tree.reader()), 500U);
+  for (size_t i = 0; i < model.children.size(); ++i) model.ExpectChild(tree, i);
+  tree.hash_key = {5, 6};
+  EditBoth(tree, model, 1, 1);
+  EXPECT_EQ(Container::At(tree.reader(), 0).value().hash_key, (HashSeed{3, 4}));
+}
+
+TEST(JsonContainerTest, EachStoredObjectGetsAnotherKey) {
+  const ContainerModel model = ObjectOfChosenNames(1);
+  const auto new_key = [value = Parsed(model.TextOf(model.children))] {
+    const CollectionValue stored = StoredDocument(value);
+    Reader reader((CollectionView(*stored.object)));
+    return Container::At(reader, 0).value().hash_key;
+  };
+  const HashSeed first = new_key();
+  EXPECT_NE(first, new_key());
+}
+
+TEST(JsonContainerTest, StepsDoNotDependOnTheKey) {
+  const ContainerModel model = ObjectOfChosenNames(1);
+  const auto steps_left = [&model](uint64_t key) {
+    EditedTree tree(model.TextOf(model.children));
+    tree.hash_key = {key, key};
+    EXPECT_TRUE(IndexValue(tree, 0));
+    uint64_t steps = 100'000;
+    EXPECT_EQ(Selected(tree.reader(), "$[?$.n0 == $.none]", {.spare_steps = &steps}), "[]");
+    return steps;
+  };
+  const uint64_t first = steps_left(1);
+  EXPECT_LT(first, 100'000U);
+  for (uint64_t key = 2; key < 6; ++key) EXPECT_EQ(steps_left(key), first);
 }
 
 TEST(JsonContainerTest, ADamagedIndexNeverGivesAnotherMember) {

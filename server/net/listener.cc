@@ -233,7 +233,9 @@ Status Listener::ListenTcp(const TcpAddresses& addresses) {
   for (const auto& socket : opened) Await(socket);
   tls_port_ = addresses.tls_port;
   plain_port_ = addresses.plain_port;
-  accepts_only_tls_ = addresses.port == 0 && addresses.tls_port != 0;
+  // The plain port must not be a way around TLS.
+  plain_port_uses_tls_ =
+      addresses.plain_port_keeps_tls || (addresses.port == 0 && addresses.tls_port != 0);
   tcp_ = std::move(staying);
   tcp_.insert(tcp_.end(), opened.begin(), opened.end());
   return {};
@@ -280,6 +282,11 @@ uint16_t Listener::port() {
     if (port != tls_port_ && port != plain_port_) return port;
   }
   return 0;
+}
+
+bool Listener::PlainPortUsesTls() {
+  const std::lock_guard lock(mutex_);
+  return plain_port_uses_tls_;
 }
 
 // Who leaves is closed before only if it is in the way.
@@ -426,7 +433,7 @@ Listener::Client Listener::AcceptFrom(Socket& socket) {
   size = static_cast<socklen_t>(local.capacity());
   if (::getsockname(fd, local.data(), &size) == 0) local.resize(size);
   const bool plain = socket.endpoint.port() == plain_port_;
-  const bool tls = socket.endpoint.port() == tls_port_ || (plain && accepts_only_tls_);
+  const bool tls = socket.endpoint.port() == tls_port_ || (plain && plain_port_uses_tls_);
   return {fd, 0, {.peer = Text(peer), .local = Text(local), .tls = tls, .plain_port = plain}};
 }
 

@@ -30,6 +30,8 @@ struct TcpAddresses {
   uint16_t tls_port = 0;           // the same, of clients that are marked so
   int backlog = 511;
   uint16_t plain_port = 0;  // This is `cluster-plain-port`, or 0.
+  // Without this flag, the plain port uses TLS only if there is a `tls_port` and no `port`.
+  bool plain_port_keeps_tls = false;
   // This parameter sets `port`. Unless it is empty, an error ends with advice for the operator.
   std::string_view port_parameter = {};
 };
@@ -60,6 +62,7 @@ class Listener {
   Status ListenOnFreePort(TcpAddresses addresses);
   // Returns the port for plain TCP, or 0 if there is none.
   uint16_t port();
+  bool PlainPortUsesTls();
   // Once. It stays until Close.
   Status ListenUnix(const UnixAddress& address);
   bool ListensAnywhere();
@@ -104,7 +107,7 @@ class Listener {
   Sockets tcp_;
   uint16_t tls_port_ = 0;  // of these
   uint16_t plain_port_ = 0;
-  bool accepts_only_tls_ = false;  // The plain port must then not be a way around TLS.
+  bool plain_port_uses_tls_ = false;
   std::shared_ptr<Socket> unix_;
   UnixSocketFile unix_file_;
   Reminder cannot_accept_;

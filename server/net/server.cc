@@ -68,7 +68,8 @@ Server::Server(Store& store, config::Config& config, Logger& logger, ServerOptio
   listener_ = std::make_unique<Listener>(
       threads_[0]->context(), logger,
       [this](int fd, ConnectionAddresses addresses) { Accept(fd, std::move(addresses)); });
-  tls_ = std::make_unique<TlsDoor>(threads_[0]->context(), config, logger);
+  tls_ = std::make_unique<TlsDoor>(threads_[0]->context(), config, logger, TlsDoor::Port::kClients,
+                                   options_.kept_tls);
 }
 
 // Threads are left only if StartThreads could not start all of them.
@@ -85,6 +86,7 @@ TcpAddresses Server::Addresses() const {
           .backlog = static_cast<int>(config_.Integer("tcp-backlog")),
           .plain_port =
               static_cast<uint16_t>(options_.peer_tls ? config_.Integer("cluster-plain-port") : 0),
+          .plain_port_keeps_tls = options_.kept_tls->plain_port_uses_tls.load(),
           .port_parameter = options_.host == nullptr ? "port" : ""};
 }
 
@@ -121,6 +123,7 @@ Status Server::Listen() {
                          ? "Configured to not listen anywhere, exiting."
                          : "could not listen: the machine has none of the addresses");
   }
+  KeepModeOfPlainPort();
   FollowConfig();
   return {};
 }
@@ -149,12 +152,36 @@ Status Server::ListenTcp() {
   return {};
 }
 
+// This runs only when a change can no longer be refused, because TLS cannot be taken back.
+void Server::KeepModeOfPlainPort() {
+  const TcpAddresses addresses = Addresses();
+  if (addresses.plain_port == 0) return;
+  const bool uses_tls = listener_->PlainPortUsesTls();
+  if (uses_tls) options_.kept_tls->plain_port_uses_tls.store(true);
+  const auto report = [&](LogLevel level, std::string_view mode) {
+    logger_.Write(level, fmt::format("cluster-plain-port {} {}", addresses.plain_port, mode));
+  };
+  if (addresses.port == 0 && addresses.tls_port != 0) {
+    report(LogLevel::kNotice, "uses TLS");
+  } else if (uses_tls) {
+    report(
+        LogLevel::kWarning,
+        "keeps using TLS. After a restart it is unencrypted, unless port is 0 and tls-port is set");
+  } else if (addresses.tls_port != 0) {
+    report(LogLevel::kWarning, "is unencrypted although tls-port is set, because port is not 0");
+  } else {
+    report(LogLevel::kNotice, "is unencrypted");
+  }
+}
+
 // What can fail when it is applied fails CONFIG SET, in redis-server's words.
 void Server::FollowConfig() {
   for (const config::RowKey port : {config::RowKey("port"), config::RowKey("tls-port")}) {
     subscriptions_.push_back(
         config_.OnChange({port}, [this](const config::Config&) { return ListenAgain(kNoPort); }));
   }
+  subscriptions_.push_back(config_.AfterChange(
+      {"port", "tls-port"}, [this](const config::Config&) { KeepModeOfPlainPort(); }));
   subscriptions_.push_back(config_.OnChange({"bind"}, [this](const config::Config&) {
     return ListenAgain("Failed to bind to specified addresses.");
   }));

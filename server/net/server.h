@@ -49,6 +49,8 @@ struct ServerOptions {
   // In a cluster, this receives the reason why commands cannot be forwarded to the leader, or an
   // empty text once that has ended. It must not block.
   std::function<void(const std::string& problem)> on_forwarding_problem = nullptr;
+  // The servers that are made from copies of these options share this.
+  std::shared_ptr<KeptTlsRules> kept_tls = std::make_shared<KeptTlsRules>();
 };
 
 class Server {
@@ -114,6 +116,7 @@ class Server {
   IoThread& LeastLoaded();
   TcpAddresses Addresses() const;
   Status ListenOnConfiguredAddresses();
+  void KeepModeOfPlainPort();
 
   Store& store_;
   config::Config& config_;

@@ -71,6 +71,12 @@ class TlsLink final : public commands::Link {
 
 }  // namespace
 
+// A hash name may be removed before the first connection is opened.
+TlsDialer::TlsDialer(const config::Config& config) : config_(config) {
+  const tls::Settings settings = tls::Settings::ForDialling(config);
+  for (const std::string& path : settings.ca_paths) ca_rules_.NeedsHashNames(path);
+}
+
 Result<std::unique_ptr<commands::Link>> TlsDialer::Dial(const commands::Endpoint& endpoint,
                                                         bool tls,
                                                         const commands::IoTimeout& io_timeout) {
@@ -81,7 +87,7 @@ Result<std::unique_ptr<commands::Link>> TlsDialer::Dial(const commands::Endpoint
                      "set tls-ca-cert-file or tls-ca-cert-dir, so that the other server's "
                      "certificate can be verified");
   }
-  std::shared_ptr<const tls::Context> context = HF_TRY(tls::Context::Make(settings));
+  std::shared_ptr<const tls::Context> context = HF_TRY(tls::Context::Make(settings, ca_rules_));
   auto link =
       std::make_unique<TlsLink>(HF_TRY(Socket::Connect(endpoint, io_timeout)), std::move(context));
   HF_TRY_STATUS(link->Handshake(io_timeout));

@@ -8,12 +8,13 @@
 #include "engine/config/config.h"
 #include "engine/replication/tcp_dialer.h"
 #include "holdfast/result.h"
+#include "server/tls/ca_folder.h"
 
 namespace holdfast::server {
 
 class TlsDialer final : public commands::Dialer {
  public:
-  explicit TlsDialer(const config::Config& config) : config_(config) {}
+  explicit TlsDialer(const config::Config& config);
 
   Result<std::unique_ptr<commands::Link>> Dial(const commands::Endpoint& endpoint, bool tls,
                                                const commands::IoTimeout& io_timeout) override;
@@ -21,6 +22,7 @@ class TlsDialer final : public commands::Dialer {
  private:
   const config::Config& config_;
   TcpDialer plain_;
+  tls::CaFolderRules ca_rules_;
 };
 
 }  // namespace holdfast::server

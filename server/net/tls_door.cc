@@ -28,7 +28,8 @@ config::Subscription OnTlsChange(config::Config& config, config::Config::Listene
 }
 
 bool TlsDoor::IsWanted() const {
-  return port_ == Port::kMetrics ? MetricsUseTls(config_) : config_.Integer("tls-port") != 0;
+  if (port_ == Port::kMetrics) return MetricsUseTls(config_);
+  return config_.Integer("tls-port") != 0 || kept_->plain_port_uses_tls.load();
 }
 
 Status TlsDoor::Load() {
@@ -44,7 +45,7 @@ Status TlsDoor::Load() {
   }
   const tls::Settings settings = tls::Settings::From(config_);
   const std::string files = settings.FileStamp();
-  const auto made = HF_TRY(tls::Context::Make(settings));
+  const auto made = HF_TRY(tls::Context::Make(settings, kept_->ca_folders));
   // Those in use may have expired since: that is no reason to refuse another setting.
   const bool is_new = context_ == nullptr || context_->credentials() != made->credentials();
   for (const tls::Credentials& shown : made->credentials()) {

@@ -9,10 +9,12 @@
 
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "engine/config/config.h"
 #include "holdfast/logger.h"
@@ -22,22 +24,29 @@
 
 namespace holdfast::server {
 
+// The protection that no reload and no CONFIG SET takes away. A node of a cluster keeps it when it
+// reopens its store and replaces its Server.
+struct KeptTlsRules {
+  tls::CaFolderRules ca_folders;
+  std::atomic<bool> plain_port_uses_tls{false};  // This concerns `cluster-plain-port`.
+};
+
 class TlsDoor {
  public:
   // The port whose clients it meets. `metrics-port` may use TLS even if there is no `tls-port`.
   enum class Port { kClients, kMetrics };
 
-  TlsDoor(asio::io_context& context, const config::Config& config, Logger& logger,
-          Port port = Port::kClients)
-      : config_(config), logger_(logger), port_(port), timer_(context) {}
+  TlsDoor(asio::io_context& context, const config::Config& config, Logger& logger, Port port,
+          std::shared_ptr<KeptTlsRules> kept = std::make_shared<KeptTlsRules>())
+      : config_(config), logger_(logger), port_(port), kept_(std::move(kept)), timer_(context) {}
   TlsDoor(const TlsDoor&) = delete;
   TlsDoor& operator=(const TlsDoor&) = delete;
 
-  // Nothing, while there is no tls-port. After an error those of before are still in use.
+  // It does nothing while no port uses TLS. After an error those of before are still in use.
   Status Load();
   // Before ports are opened, or after they were closed: only if tls-port has come or gone.
   Status Prepare();
-  // Null, if there is no tls-port any more.
+  // Returns null if no port uses TLS any more.
   std::unique_ptr<tls::Channel> Meet(int fd) const;
   // On the context's thread: from now on.
   void WatchFiles();
@@ -50,6 +59,7 @@ class TlsDoor {
   const config::Config& config_;
   Logger& logger_;
   const Port port_;
+  const std::shared_ptr<KeptTlsRules> kept_;
   asio::steady_timer timer_;
   std::string last_failure_;  // of LoadIfReplaced
   std::mutex loading_;        // what is read last is what stays; guards files_

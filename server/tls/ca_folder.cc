@@ -53,9 +53,18 @@ bool IsNamedAfter(const std::string& path, const Certificate& certificate) {
 
 }  // namespace
 
-CaFiles ChooseCaFiles(const std::string& folder) {
+bool CaFolderRules::NeedsHashNames(const std::string& folder) {
+  const bool has_hash_names = std::ranges::any_of(MembersOf(folder), HasHashName);
+  const std::string name = (std::filesystem::path(folder) / "").lexically_normal();
+  const MutexLock lock(mutex_);
+  if (has_hash_names) hashed_folders_.insert(name);
+  return hashed_folders_.contains(name);
+}
+
+CaFiles CaFolderRules::ChooseFiles(const std::string& folder) {
   std::vector<std::string> members = MembersOf(folder);
-  if (std::ranges::none_of(members, HasHashName)) return {std::move(members), {}};
+  if (!NeedsHashNames(folder))
+    return {.trusted = std::move(members), .passed_over = {}, .lacks_hash_names = true};
   CaFiles files;
   std::set<std::string> fingerprints;
   std::vector<std::string> others;

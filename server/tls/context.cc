@@ -15,7 +15,6 @@
 
 #include "holdfast/check.h"
 #include "holdfast/text.h"
-#include "server/tls/ca_folder.h"
 
 namespace holdfast::server::tls {
 namespace {
@@ -52,17 +51,17 @@ Result<uint64_t> RefusedProtocols(std::string_view text) {
 }
 
 // Returns how many of the authorities are valid today. Adds a warning for each file of a folder
-// that is passed over.
-Result<size_t> Trust(X509_STORE* store, const std::string& path,
-                     std::vector<std::string>& warnings) {
+// that is passed over, or that is trusted without a hash name.
+Result<size_t> Trust(X509_STORE* store, const Settings& settings, const std::string& path,
+                     CaFolderRules& ca_rules, std::vector<std::string>& warnings) {
   std::error_code failed;
   const bool folder = std::filesystem::is_directory(path, failed);
-  const CaFiles files = folder ? ChooseCaFiles(path) : CaFiles{{path}, {}};
+  const CaFiles files = folder ? ca_rules.ChooseFiles(path) : CaFiles{{path}, {}};
   for (const std::string& file : files.passed_over) {
-    warnings.push_back(
-        fmt::format("{} is ignored: its directory uses hashed file names, so only certificates "
-                    "with a matching hashed name are trusted (see 'openssl rehash')",
-                    file));
+    warnings.push_back(fmt::format(
+        "{} is ignored: its directory has or had hashed file names, so only certificates "
+        "with a matching hashed name are trusted (see 'openssl rehash')",
+        file));
   }
   size_t valid = 0;
   for (const std::string& file : files.trusted) {
@@ -70,6 +69,13 @@ Result<size_t> Trust(X509_STORE* store, const std::string& path,
     const auto found = pem ? CertificatesIn(*pem, file) : std::unexpected(pem.error());
     if (!found && folder) continue;  // a key, or somebody's notes
     if (!found) return std::unexpected(found.error());
+    // A node refuses a context that has warnings, and its authorities have no counterpart in Redis.
+    if (files.lacks_hash_names && !settings.between_peers) {
+      warnings.push_back(fmt::format(
+          "{} is trusted as a CA: its directory has no hashed file names, so every certificate in "
+          "it is trusted. To stop trusting this CA, move the file out of the directory",
+          file));
+    }
     for (const Certificate& ca : *found) {
       if (X509_STORE_add_cert(store, ca.get()) != 1)
         return Refuse(fmt::format("{}: {}", file, LastReason()));
@@ -87,6 +93,12 @@ Context::Context(bool dials) : context_(SSL_CTX_new(dials ? TLS_method() : TLS_s
 Context::~Context() { SSL_CTX_free(context_); }
 
 Result<std::shared_ptr<const Context>> Context::Make(const Settings& settings) {
+  CaFolderRules ca_rules;
+  return Make(settings, ca_rules);
+}
+
+Result<std::shared_ptr<const Context>> Context::Make(const Settings& settings,
+                                                     CaFolderRules& ca_rules) {
   HF_CHECK(settings.dials || !settings.certificates.empty());
   if (!settings.certificates.empty()) {
     const CertificateFiles& first = settings.certificates.front();
@@ -95,7 +107,7 @@ Result<std::shared_ptr<const Context>> Context::Make(const Settings& settings) {
   }
   std::shared_ptr<Context> made(new Context(settings.dials));
   HF_TRY_STATUS(made->SetRules(settings));
-  HF_TRY_STATUS(made->SetCas(settings));
+  HF_TRY_STATUS(made->SetCas(settings, ca_rules));
   HF_TRY_STATUS(made->SetCertificates(settings));
   made->SetSessions(settings);
   made->user_from_ = settings.user_from;
@@ -158,7 +170,7 @@ Status Context::SetRules(const Settings& settings) {
 }
 
 // They are read even if clients show no certificates: the server's own chain may lack some.
-Status Context::SetCas(const Settings& settings) {
+Status Context::SetCas(const Settings& settings, CaFolderRules& ca_rules) {
   size_t valid = 0;
   for (const std::string& path : settings.ca_paths) {
     std::error_code failed;
@@ -168,7 +180,8 @@ Status Context::SetCas(const Settings& settings) {
           fmt::format("{} in tls-ca-cert-dir is ignored: it does not exist", path));
       continue;
     }
-    valid += HF_TRY(Trust(SSL_CTX_get_cert_store(context_), path, without_effect_));
+    valid +=
+        HF_TRY(Trust(SSL_CTX_get_cert_store(context_), settings, path, ca_rules, without_effect_));
     // Where c_rehash has run, authorities that come later are found as well.
     if (std::filesystem::is_directory(path, failed))
       SSL_CTX_load_verify_dir(context_, path.c_str());

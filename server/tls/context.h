@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "holdfast/result.h"
+#include "server/tls/ca_folder.h"
 #include "server/tls/credentials.h"
 #include "server/tls/settings.h"
 
@@ -19,6 +20,9 @@ namespace holdfast::server::tls {
 
 class Context {
  public:
+  // A caller that replaces its context passes the same `ca_rules` each time.
+  static Result<std::shared_ptr<const Context>> Make(const Settings& settings,
+                                                     CaFolderRules& ca_rules);
   static Result<std::shared_ptr<const Context>> Make(const Settings& settings);
   ~Context();
   Context(const Context&) = delete;
@@ -36,7 +40,7 @@ class Context {
  private:
   explicit Context(bool dials = false);
   Status SetRules(const Settings& settings);
-  Status SetCas(const Settings& settings);
+  Status SetCas(const Settings& settings, CaFolderRules& ca_rules);
   Status SetCertificates(const Settings& settings);
   void SetSessions(const Settings& settings);
   static int ChooseCertificate(ssl_st* session, void* context);

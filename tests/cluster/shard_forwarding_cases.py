@@ -255,6 +255,13 @@ def case_plain_port_is_no_way_around_tls(stage):
     wait_for("the plain port answers with TLS", answers)
     with Client(port) as client:
         expect("the plain port refuses a client without TLS", is_closed_by(client, "PING"))
+    open_port = stage.enter(reserve_port()).getsockname()[1]
+    for setting in (("port", open_port), ("tls-port", 0)):
+        with Client(port, tls=context) as client:
+            client.must("CONFIG", "SET", *setting)
+        expect("the plain port keeps TLS after a change of " + setting[0], answers())
+        with Client(port) as client:
+            expect("it still refuses a client without TLS", is_closed_by(client, "PING"))
 
 
 class Counter(threading.Thread):

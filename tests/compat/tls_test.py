@@ -146,6 +146,27 @@ def case_hashed_folder(setup, _):
         expect("the link leads nowhere", all(setup.is_refused(files) for files in clients))
 
 
+def case_last_hash_name(setup, _):
+    """A reload keeps requiring hash names. A start without any names the files that it trusts."""
+    authority = Authority(setup.folder, "last")
+    client = authority.sign("of-last")
+    folder = os.path.join(setup.folder, "one-authority")
+    os.mkdir(folder)
+    shutil.copy(authority.certificate, folder)
+    openssl("rehash", folder)
+    with setup.server("--tls-ca-cert-dir", folder) as server, server.connect() as admin:
+        expect("trusted", not setup.is_refused(client) and "last.crt" not in server.output())
+        for name in set(os.listdir(folder)) - {"last.crt"}:
+            os.remove(os.path.join(folder, name))
+        for spelling in (folder, folder + "/"):
+            admin.must("CONFIG", "SET", "tls-ca-cert-dir", spelling)
+            expect("retired", setup.is_refused(client) and "last.crt is ignored" in server.output())
+    os.rename(os.path.join(folder, "last.crt"), os.path.join(folder, "last.disabled"))
+    with setup.server("--tls-ca-cert-dir", folder) as server:
+        expect("trusted with a warning",
+               not setup.is_refused(client) and "last.disabled is trusted" in server.output())
+
+
 def case_list_of_folders(setup, _):
     """tls-ca-cert-dir is a list with colons, unless a directory has that name."""
     clients = []
@@ -422,7 +443,8 @@ def case_ports(setup, _):
 
 CASES = [case_clients, case_authorities, case_names, case_users, case_renewal, case_refusals,
          case_saved_files, case_cut_records, case_half_open, case_silent_end,
-         case_waiting, case_ports, case_hashed_folder, case_list_of_folders, case_without_effect]
+         case_waiting, case_ports, case_hashed_folder, case_last_hash_name, case_list_of_folders,
+         case_without_effect]
 
 
 OPTIONS = [option("--handshakes", type=int, default=1000, help="that stop half-way")]

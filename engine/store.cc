@@ -215,12 +215,10 @@ Status Store::MakeUsers() {
   if (auto made = acl::StartUsers(users, config(), core_.file_system(), core_.logger()); !made)
     return MakeError(ErrorCode::kInvalidArgument, made.error());
   WarnOfAbsentCategories(core_);
-  // From level 2 on, the SettingsKeeper follows this parameter.
-  subscriptions_.push_back(config().AfterChange(
-      {"requirepass"}, [this, follow = acl::FollowRequirepass(users, config(), core_.logger())](
-                           const config::Config& now) {
-        if (core_.settings().level() < commands::kSharedSettingsLevel) follow(now);
-      }));
+  subscriptions_.push_back(config().AfterChange({"requirepass"}, [this](const config::Config& now) {
+    const bool is_shared = core_.settings().level() >= commands::kSharedSettingsLevel;
+    acl::ApplyRequirepass(core_.users(), now, is_shared, core_.logger());
+  }));
   subscriptions_.push_back(
       config().AfterChange({"acl-pubsub-default"}, [&users](const config::Config& now) {
         users.set_new_have_all_channels(now.Bool("acl-pubsub-default"));

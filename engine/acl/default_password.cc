@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,15 +18,31 @@ void Warn(Logger* logger, std::string_view line) {
 
 }  // namespace
 
-void WarnAfterLoad(const Users& users, const config::Config& config, bool login_was_needed,
+bool ProtectOpenDefaultUser(const Users& users, std::span<UserEntry> entries, LoadMode mode) {
+  std::string password_rule = users.default_password_rule();
+  const auto entry = std::ranges::find(entries, kDefaultUser, &UserEntry::name);
+  if (entry == entries.end() || password_rule == "nopass") return false;
+  User user = mode == LoadMode::kMerge ? *users.Default() : users.NewUser(kDefaultUser);
+  // The load reports a wrong rule.
+  for (const std::string& rule : entry->rules) static_cast<void>(user.Apply(rule));
+  if (!user.enabled() || user.needs_password() || !user.MayDoAll()) return false;
+  entry->rules.push_back(std::move(password_rule));
+  return true;
+}
+
+void WarnAfterLoad(const Users& users, const config::Config& config, UserFileLoad load,
                    Logger* logger) {
   const std::string file = config.Text("aclfile");
   const bool is_open = !users.LoginNeeded();
-  if (users.file_defines_default() && !config.Text("requirepass").empty()) {
+  if (load.added_password) {
+    Warn(logger, fmt::format("The aclfile '{}' gives the default user all permissions and no "
+                             "password, so that user gets the password of requirepass.",
+                             file));
+  } else if (users.file_defines_default() && !config.Text("requirepass").empty()) {
     Warn(logger, fmt::format("The aclfile '{}' defines the default user, so the file takes "
                              "precedence over requirepass.{}",
                              file, is_open ? kOpenToAll : ""));
-  } else if (login_was_needed && is_open) {
+  } else if (load.login_was_needed && is_open) {
     Warn(logger, fmt::format("Loading the aclfile '{}' has removed the default user's "
                              "protection.{}",
                              file, kOpenToAll));
@@ -40,21 +57,18 @@ void WarnAfterConfUsers(const Users& users, const config::Config& config, Logger
        "other passwords.");
 }
 
-// A follower is also called after a CONFIG SET that was refused. It must not apply the old value
-// then: an empty one would remove a password that came from a file or from ACL SETUSER.
-config::Config::Follower FollowRequirepass(Users& users, const config::Config& config,
-                                           Logger* logger) {
-  return [&users, logger, applied = config.Text("requirepass")](const config::Config& now) mutable {
-    std::string password = now.Text("requirepass");
-    if (password == applied) return;
-    applied = std::move(password);
-    users.SetDefaultPassword(applied);
-    if (!users.file_defines_default()) return;
-    Warn(logger, fmt::format("requirepass has changed the default user, but the aclfile '{}' "
-                             "defines that user. The next ACL LOAD or restart undoes the change "
-                             "unless you run ACL SAVE.",
-                             now.Text("aclfile")));
-  };
+void ApplyRequirepass(Users& users, const config::Config& config, bool is_shared, Logger* logger) {
+  const bool login_was_needed = users.LoginNeeded();
+  users.SetDefaultPassword(config.Text("requirepass"));
+  if (login_was_needed && !users.LoginNeeded()) {
+    Warn(logger, fmt::format("An empty requirepass has removed the default user's password.{}",
+                             kOpenToAll));
+  }
+  if (is_shared || !users.file_defines_default()) return;
+  Warn(logger, fmt::format("requirepass has changed the default user, but the aclfile '{}' "
+                           "defines that user. The next ACL LOAD or restart can undo the change "
+                           "unless you run ACL SAVE.",
+                           config.Text("aclfile")));
 }
 
 }  // namespace holdfast::acl

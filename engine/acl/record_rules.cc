@@ -194,7 +194,18 @@ bool AllowsAnyOf(const UserRecord& record, const commands::CommandTable& table, 
 
 void NoteOmittedLists(const UserRecord& record, const commands::CommandTable& table,
                       std::vector<std::string>& surprises) {
-  if (record.no_keys.value_or(false)) return;
+  const bool has_no_keys = record.no_keys.value_or(false);
+  const bool has_limited_keys = has_no_keys || !AllIncluded(record.read_keys, "allkeys") ||
+                                !AllIncluded(record.write_keys, "allkeys");
+  if (has_limited_keys && !record.categories && !record.commands &&
+      AllowsAnyOf(record, table, commands::AclByName("admin"))) {
+    surprises.emplace_back(
+        "may run administrative commands, which the limits on its keys do not restrict, because it "
+        "has neither IncludedCategories nor IncludedCommands. To deny commands such as ACL "
+        "SETUSER, "
+        "CONFIG SET and FLUSHALL, write ExcludedCategories: [dangerous]");
+  }
+  if (has_no_keys) return;
   if (!record.categories && !record.excluded_categories && !record.commands &&
       !record.excluded_commands && !record.read_keys && !record.write_keys) {
     surprises.emplace_back(

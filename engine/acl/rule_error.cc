@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "engine/acl/words.h"
 #include "engine/config/plain_text.h"
 #include "holdfast/check.h"
 
@@ -31,6 +32,8 @@ constexpr std::string_view kTexts[] = {
 static_assert(std::size(kTexts) == static_cast<size_t>(RuleError::kFirstArgumentOfSubcommand) + 1);
 
 std::string LikelyMistake(std::string_view rule, RuleError error) {
+  if (error == RuleError::kSyntax && LimitsDatabases(rule))
+    return "limits on a user's databases are not supported";
   if (rule == "#" || rule.starts_with("//") || rule.starts_with(';'))
     return "a comment must be on a line of its own that begins with #";
   if (error == RuleError::kBadHash && rule.starts_with('#'))

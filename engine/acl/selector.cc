@@ -44,7 +44,8 @@ bool Selector::ApplyWord(std::string_view word) {
   } else if (EqualIgnoringCase(word, "nocommands") || EqualIgnoringCase(word, "-@all")) {
     SetAllCommands(false);
   } else {
-    return false;
+    // Valkey 9.1.0 saves every user with this rule. Here, each user may use all databases anyway.
+    return EqualIgnoringCase(word, "alldbs");
   }
   return true;
 }

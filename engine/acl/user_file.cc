@@ -81,7 +81,8 @@ Users::Outcome LoadUsers(Users& users, const config::Config& config, const UserF
   std::vector<std::string> warnings;
   Entries entries = ParseUsers(users, file.name, file.text, mode, warnings);
   if (!entries) return std::unexpected(std::move(entries).error());
-  const bool login_was_needed = users.LoginNeeded();
+  const UserFileLoad load{.login_was_needed = users.LoginNeeded(),
+                          .added_password = ProtectOpenDefaultUser(users, *entries, mode)};
   if (auto loaded = users.Load(*entries, mode); !loaded) return loaded;
   users.set_file_defines_default(std::ranges::find(*entries, kDefaultUser, &UserEntry::name) !=
                                  entries->end());
@@ -94,7 +95,7 @@ Users::Outcome LoadUsers(Users& users, const config::Config& config, const UserF
         fmt::format("The aclfile '{}' is empty: it defines no users.{}", file.name,
                     users.LoginNeeded() ? "" : " Clients can connect without a password."));
   }
-  WarnAfterLoad(users, config, login_was_needed, logger);
+  WarnAfterLoad(users, config, load, logger);
   return {};
 }
 

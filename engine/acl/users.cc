@@ -60,8 +60,11 @@ Users::Outcome Users::Change(std::string_view name, std::span<const std::string_
   for (const std::string& rule : *joined) {
     const RuleError error = user.Apply(rule);
     if (error == RuleError::kNone) continue;
+    // Other errors keep Redis's exact text.
+    const std::string reason =
+        LimitsDatabases(rule) ? ExplainRule(rule, error) : std::string(TextOf(error));
     return std::unexpected(
-        fmt::format("Error in ACL SETUSER modifier '{}': {}", UntilNul(rule), TextOf(error)));
+        fmt::format("Error in ACL SETUSER modifier '{}': {}", UntilNul(rule), reason));
   }
   Put(std::move(user));
   Publish();

@@ -32,4 +32,12 @@ inline std::vector<std::string_view> SplitAtEach(std::string_view text,
   return words;
 }
 
+// Whether this is one of Valkey's rules that limit a user's databases, or a selector that has one.
+inline bool LimitsDatabases(std::string_view rule) {
+  return std::ranges::any_of(
+      SplitAtEach(rule, rule.starts_with('(') ? " ()" : ""), [](std::string_view word) {
+        return EqualIgnoringCase(word, "resetdbs") || EqualIgnoringCase(word.substr(0, 3), "db=");
+      });
+}
+
 }  // namespace holdfast::acl

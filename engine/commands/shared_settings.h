@@ -40,8 +40,6 @@ class SharedSettings {
   // Fails if this node has only a part of the user's rules, which a change would then publish.
   virtual Status CheckUser(std::string_view name) = 0;
   virtual Status RaiseLevel(uint32_t level) = 0;
-  // CONFIG SET has named `requirepass`.
-  virtual void FollowRequirepass() = 0;
   // The other nodes are to close the connections whose login the command has revoked.
   virtual void EndRevokedLogins() = 0;
 };

@@ -15,6 +15,10 @@
 namespace holdfast::config {
 namespace {
 
+// The default user's password may differ from this parameter. So its followers are called for each
+// accepted Set that names it, even if the text stays, and never for one that is refused.
+constexpr std::string_view kPasswordParameter = "requirepass";
+
 constexpr uint16_t kSaveRow = RowIndex("save");
 constexpr uint16_t kOutputLimitRow = RowIndex("client-output-buffer-limit");
 
@@ -247,7 +251,7 @@ Status Config::Parse(std::span<const Setting> settings, std::span<const RowMatch
     if (!parsed) return Refuse(SetFailed(rows[i].name, parsed.error()));
     if (again) {
       other_name->new_value = *parsed;
-    } else if (*parsed != before || (row.flags & kFile) != 0) {
+    } else if (*parsed != before || (row.flags & kFile) != 0 || row.name == kPasswordParameter) {
       changes.push_back(Change{rows[i], before, *parsed});
     }
   }
@@ -315,7 +319,8 @@ Status Config::Apply(std::span<const RowMatch> rows, std::span<const Change> cha
       followed.push_back({{static_cast<uint16_t>(i), kRows[i].name}, {}, {}});
   }
   for (const Call& call : Concerned(followed)) {
-    if (call.watch->follower) call.watch->follower(*this);
+    if (call.watch->follower && (agreed || call.reason != kPasswordParameter))
+      call.watch->follower(*this);
   }
   return agreed;
 }

@@ -341,14 +341,6 @@ Status SettingsKeeper::RaiseLevel(uint32_t level) {
   return {};
 }
 
-// The parameter's own listener would miss a change if this node did not know the old password.
-void SettingsKeeper::FollowRequirepass() {
-  if (!HasSettings() || !IsChanging()) return;
-  const std::string password = core_.config().Text("requirepass");
-  if (RuleOfPassword(password) != core_.users().default_password_rule())
-    core_.users().SetDefaultPassword(password);
-}
-
 void SettingsKeeper::EndRevokedLogins() {
   if (IsChanging() && change_) change_->ends_revoked_logins = true;
 }

@@ -90,7 +90,6 @@ class SettingsKeeper final : public commands::SharedSettings {
   Status Replace(std::string_view text) override;
   Status CheckUser(std::string_view name) override;
   Status RaiseLevel(uint32_t level) override;
-  void FollowRequirepass() override;
   void EndRevokedLogins() override;
 
  private:

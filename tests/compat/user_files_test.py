@@ -178,9 +178,72 @@ def case_commands_of_modules(binary, folder):
         expect("ACL SAVE warns", "fails unless loadmodule adds it" in server.output())
 
 
+def accepted_passwords(server):
+    with server.connect() as client:
+        return [password for password in ("stored", "configured", "wrong")
+                if client.command("AUTH", "default", password) == "OK"]
+
+
+def case_requirepass_and_a_saved_default_user(binary, folder):
+    """The password protects a saved default user only if that user is open and unrestricted."""
+    for name in ("users.acl", "users.yaml", "users.json"):
+        flags = ["--aclfile", write(folder, name, "[]" if name.endswith("json") else "")]
+        with ServerProcess(binary, memory_only(binary, flags)) as server, \
+                server.connect() as client:
+            client.must("ACL", "SAVE")
+        flags += ["--requirepass", "configured"]
+        with ServerProcess(binary, memory_only(binary, flags)) as server, \
+                server.connect() as client:
+            expect(name + " at the start", accepted_passwords(server) == ["configured"])
+            client.must("AUTH", "configured")
+            for mode in ((), ("REPLACE",), ("MERGE",)):
+                client.must("ACL", "LOAD", *mode)
+                expect("%s after %s" % (name, mode), accepted_passwords(server) == ["configured"])
+    for rules, accepted in (("on nopass ~public:* +@all", ["stored", "configured", "wrong"]),
+                            ("on >stored ~* &* +@all", ["stored"]), ("off nopass ~* &* +@all", [])):
+        flags = ["--aclfile", write(folder, "users.acl", "user default " + rules),
+                 "--requirepass", "configured"]
+        with ServerProcess(binary, memory_only(binary, flags)) as server:
+            expect(rules, accepted_passwords(server) == accepted)
+
+
+def case_requirepass_is_set_to_the_same_text(binary, folder):
+    """Each accepted CONFIG SET applies the password, and a refused one changes nothing."""
+    flags = ["--aclfile", write(folder, "users.acl", "user default on >stored ~* &* +@all"),
+             "--requirepass", "configured"]
+    with ServerProcess(binary, memory_only(binary, flags)) as server, server.connect() as client:
+        client.must("AUTH", "stored")
+        reply = client.command("CONFIG", "SET", "requirepass", "configured", "tls-port", 1)
+        expect("TLS needs a certificate: %s" % reply, "CONFIG SET failed" in str(reply))
+        expect("after a refusal", accepted_passwords(server) == ["stored"])
+        client.must("CONFIG", "SET", "REQUIREPASS", "configured")
+        expect("after OK", accepted_passwords(server) == ["configured"])
+        client.must("CONFIG", "SET", "requirepass", "")
+        expect("a warning", "has removed the default user's password" in server.output())
+
+
+def case_rules_of_valkey(binary, folder):
+    """Rules that change nothing here are accepted, and limits on databases are refused."""
+    path = write(folder, "users.acl", "user app on nopass ~* alldbs +@all -client|capa "
+                 "-client|import-source (alldbs -@all +CLIENT|IMPORT-SOURCE)")
+    with ServerProcess(binary, memory_only(binary, ["--aclfile", path])) as server, \
+            server.connect() as client:
+        before = client.must("ACL", "LIST")
+        client.must("ACL", "SAVE")
+        client.must("ACL", "LOAD")
+        expect("the rules are saved", client.must("ACL", "LIST") == before)
+        expect(str(before), b"-client|import-source" in before[0])
+        for rule in ("db=0,1", "resetdbs", "(~* DB=1 +get)"):
+            write(folder, "users.acl", "user app on " + rule)
+            for reply in (client.command("ACL", "LOAD"),
+                          client.command("ACL", "SETUSER", "app", rule)):
+                expect("%s: %s" % (rule, reply), "databases are not supported" in str(reply))
+
+
 CASES = [case_many_in_lines, case_many_in_records, case_many_in_the_conf_file,
          case_too_many_generated_rules, case_too_large_to_read, case_commands_of_modules,
-         case_load_keeps_connections]
+         case_load_keeps_connections, case_requirepass_and_a_saved_default_user,
+         case_requirepass_is_set_to_the_same_text, case_rules_of_valkey]
 
 
 def main():

@@ -41,9 +41,6 @@ void ConfigSet(CommandContext& ctx) {
   const Status done = ctx.services.config->Set(
       settings, {.local_client = IsLocal(ctx.session), .loading = loading});
   if (!done) return ctx.reply.Error(done.error().message);
-  for (const config::Setting& setting : settings) {
-    if (shared != nullptr && IsToken(setting.name, "requirepass")) shared->FollowRequirepass();
-  }
   ctx.services.statistics->SlowlogShorten(
       static_cast<size_t>(ctx.services.config->Integer("slowlog-max-len")));
   ctx.reply.Ok();

@@ -20,6 +20,9 @@ inline constexpr std::string_view kAbsentCommands[] = {
     // Only some nodes of a cluster have this one, and they share their users with the others.
     "sentinel"};
 
+// These are subcommands of Valkey 9 whose commands this store has.
+inline constexpr std::string_view kAbsentSubcommands[] = {"client|capa", "client|import-source"};
+
 // These ACL categories have only commands that this store lacks.
 inline constexpr std::string_view kAbsentCategories[] = {
     "array", "cms", "cuckoo", "search", "tdigest", "timeseries", "topk"};
@@ -40,7 +43,9 @@ inline bool IsAbsentCommand(std::string_view name) {
 // accepted any name of that form. So a rule may name a subcommand that the table does not have.
 inline bool MayBeAbsentFromTable(std::string_view name) {
   constexpr std::string_view kPrefix = "cluster|";
-  return IsAbsentCommand(name) || EqualIgnoringCase(name.substr(0, kPrefix.size()), kPrefix);
+  const auto is_named = [name](std::string_view absent) { return EqualIgnoringCase(name, absent); };
+  return IsAbsentCommand(name) || std::ranges::any_of(kAbsentSubcommands, is_named) ||
+         EqualIgnoringCase(name.substr(0, kPrefix.size()), kPrefix);
 }
 
 }  // namespace holdfast::commands

@@ -119,8 +119,9 @@ TEST(RequirepassTest, ARefusedConfigSetLeavesThePasswordOfTheFile) {
   config::Config config;
   const std::string_view rules[] = {">filed"};
   ASSERT_TRUE(users.Change("default", rules));
-  const auto follower =
-      config.AfterChange({"requirepass"}, FollowRequirepass(users, config, nullptr));
+  const auto follower = config.AfterChange({"requirepass"}, [&users](const config::Config& now) {
+    ApplyRequirepass(users, now, /*is_shared=*/false, nullptr);
+  });
   const auto refuser = config.OnChange({"port"}, [](const config::Config&) -> Status {
     return MakeError(ErrorCode::kUnavailable, "the port is taken");
   });

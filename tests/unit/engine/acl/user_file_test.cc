@@ -397,19 +397,22 @@ TEST_F(UserFileTest, RecordsThatGiveUnexpectedPermissionsGetAWarning) {
   };
   const std::pair<std::string, std::string> surprising[] = {
       {"", "may run every command on every key"},
-      {"IncludedReadKeys: [a]", "may write and delete every key"},
-      {"IncludedWriteKeys: [a]", "may read every key"},
+      {"IncludedReadKeys: [a], ExcludedCategories: [admin]", "may write and delete every key"},
+      {"IncludedWriteKeys: [a], ExcludedCategories: [admin]", "may read every key"},
+      {"IncludedReadKeys: [a], IncludedWriteKeys: []", "may run administrative commands"},
+      {"NoKeys: yes, ExcludedCommands: [flushall]", "may run administrative commands"},
       {"IncludedCategories: [read]", "gets no command"},
       {"IncludedCategories: ['@read', write]", "gets no command"},
-      {"IncludedReadKeys: ['~a'], IncludedWriteKeys: []", "has the pattern '~a'"},
-      {"NoKeys: yes, IncludedPubSubChannels: ['&a']", "has the pattern '&a'"}};
+      {"IncludedReadKeys: ['~a'], IncludedCommands: [get]", "has the pattern '~a'"},
+      {"IncludedCommands: [publish], IncludedPubSubChannels: ['&a']", "has the pattern '&a'"}};
   for (const auto& [fields, warning] : surprising) {
     EXPECT_THAT(warnings_of("\n- {Name: r, " + fields + "}"),
                 testing::ElementsAre(StartsWith("u.yaml: line 2: user 'r' " + warning)));
   }
   for (const std::string fields :
        {"Rules: +@all", "IncludedCategories: ['@all']", "IncludedCategories: [read, string, fast]",
-        "IncludedCategories: []", "IncludedReadKeys: [a], IncludedWriteKeys: []",
+        "IncludedCategories: []", "NoKeys: yes, IncludedCategories: ['*']",
+        "IncludedReadKeys: [a], IncludedWriteKeys: [], ExcludedCategories: [dangerous]",
         "IncludedReadKeys: [a], ExcludedCategories: [write, dangerous]"})
     EXPECT_THAT(warnings_of("- {Name: r, " + fields + "}"), testing::IsEmpty()) << fields;
   EXPECT_THAT(warnings_of("- {Name: r, IncludedReadKeys: [a]}", LoadMode::kMerge),

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "engine/core/catch_up_tickets.h"
 #include "engine/core/settings_progress.h"
@@ -37,6 +38,12 @@ class ClusterRole {
   // Asks the log to cover `position`, which is one more than its tail was after a read. The log
   // does so only after a majority has confirmed that this node still led after that read.
   virtual void RequestConfirmation(uint64_t position) = 0;
+
+  // These two name a checkpoint by its `cut_frame`.
+  // Returns the size of the Raft log between two checkpoints, or nothing if its beginning is gone.
+  virtual std::optional<uint64_t> LogBytesBetween(uint64_t older, uint64_t newer) const = 0;
+  // A restore needs the log after this checkpoint. The node still deletes it if space is short.
+  virtual void KeepLogAfter(uint64_t oldest) = 0;
 
   CatchUpTickets& catch_up() { return catch_up_; }
   SettingsProgress& settings() { return settings_; }

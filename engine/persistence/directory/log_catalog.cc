@@ -300,7 +300,8 @@ Result<Superseded> LogCatalog::SwitchToCheckpoint(const std::string& name, uint6
   }
   changed.checkpoints.push_back(checkpoint);
   Superseded superseded{.files = void_bases_, .checkpoints = void_checkpoints_};
-  while (changed.checkpoints.size() > keep) {
+  const bool keeps_all = changed.cluster && keeps_history_ && !has_unlogged_change_;
+  while (!keeps_all && changed.checkpoints.size() > keep) {
     superseded.checkpoints.push_back(changed.checkpoints.front().name);
     changed.checkpoints.erase(changed.checkpoints.begin());
   }
@@ -402,6 +403,32 @@ Superseded LogCatalog::MergeHistory(int64_t first_log) {
   periods.erase(merged);
   KeepPinned(superseded);
   return superseded;
+}
+
+// After a failed switch, the manifest on disk may name a newer checkpoint, and the node may have
+// deleted the log before that. So only the next snapshot may replace it.
+void LogCatalog::RemoveCheckpoints(int64_t first, int64_t last) {
+  const std::string directory = aof::DirectoryOf(manifest_path_);
+  Superseded superseded;
+  {
+    const std::scoped_lock lock(mutex_);
+    HF_CHECK(manifest_.cluster && !manifest_.checkpoints.empty());
+    HF_CHECK(first <= last && last < manifest_.checkpoints.back().sequence);
+    const auto is_removed = [&](const aof::CheckpointEntry& entry) {
+      return entry.sequence >= first && entry.sequence <= last;
+    };
+    for (const aof::CheckpointEntry& entry : manifest_.checkpoints) {
+      if (is_removed(entry)) superseded.checkpoints.push_back(entry.name);
+    }
+    std::erase_if(manifest_.checkpoints, is_removed);
+    KeepPinned(superseded);
+    if (written_ && !Store(manifest_)) {
+      // The manifest may need the space of these files.
+      RemoveSuperseded(file_system_, directory, std::exchange(superseded, {}));
+      static_cast<void>(Store(manifest_));
+    }
+  }
+  RemoveSuperseded(file_system_, directory, superseded);
 }
 
 Status LogCatalog::WriteHistory() {

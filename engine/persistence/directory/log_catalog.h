@@ -87,7 +87,8 @@ class LogCatalog final : public aof::SegmentCatalog {
   // The name that the next checkpoint will have.
   std::string NextCheckpointName();
   // One rename: checkpoint `name` with the log from `first_incremental` on (empty: there is no log)
-  // is the data set, `keep` checkpoints in all and the log since the oldest of them stay. After an
+  // is the data set, `keep` checkpoints in all and the log since the oldest of them stay. A node
+  // that keeps its history goes on listing the older ones too. After an
   // error the caller removes nothing: the disk's manifest may name the new checkpoint all the same,
   // so that name is never given to another.
   Result<Superseded> SwitchToCheckpoint(const std::string& name, uint64_t id,
@@ -104,6 +105,10 @@ class LogCatalog final : public aof::SegmentCatalog {
   Superseded MergeHistory(int64_t first_log);
   // Brings the manifest on disk up to date with those changes, unless the log is withheld.
   Status WriteHistory();
+  // A node's history consists of listed checkpoints, because its log is not in the manifest. This
+  // removes those with the numbers from `first` to `last`, which are older than the newest one. It
+  // needs no free space.
+  void RemoveCheckpoints(int64_t first, int64_t last);
 
  private:
   int64_t FollowingSequence() const;

@@ -71,7 +71,8 @@ bool DiskMeter::SnapshotsHelp(const DiskUsage& usage) const {
 // retained checkpoints come last, with the oldest at the end, because they are removed first.
 //
 // Of a node's Raft log, only the part after the newest snapshot counts, as with an AOF. The rest is
-// kept for other members, so neither a snapshot nor the deletion of keys would free it.
+// kept for other members and for restores, so neither a snapshot nor the deletion of keys would
+// free it.
 std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
                                                  std::vector<uint64_t>& checkpoint_bytes) {
   const std::string logs = directory_.LogDirectory();
@@ -87,6 +88,10 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
     if (file.type == aof::LogFileType::kCheckpoint)
       directories.insert(directories.begin() + current, aof::JoinPath(logs, file.name));
     retained.insert(std::move(file.name));
+  }
+  for (const aof::CheckpointEntry& checkpoint : history_.HistoryOfNode(manifest)) {
+    directories.insert(directories.begin() + current, aof::JoinPath(logs, checkpoint.name));
+    retained.insert(checkpoint.name);
   }
   const auto is_finished = [this](std::string_view name) {
     return directory_.has_tier() && directory_.tier()->live_tier().IsFinishedTable(name);

@@ -8,6 +8,7 @@
 #include "aof/read/log_history.h"
 #include "aof/write/log_front.h"
 #include "engine/config/config.h"
+#include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
@@ -26,12 +27,19 @@ HistoryRetention::HistoryRetention(Core& core, const DataDirectory& directory,
 // A store without a cold tier can replace its catalog until its log is open.
 LogCatalog* HistoryRetention::Catalog() const {
   const bool is_stable = directory_.has_tier() || core_.log().writer() != nullptr;
-  return is_stable && core_.role() == nullptr ? directory_.catalog() : nullptr;
+  return is_stable ? directory_.catalog() : nullptr;
 }
 
 aof::Manifest HistoryRetention::CurrentManifest() const {
   LogCatalog* catalog = Catalog();
   return catalog != nullptr ? catalog->manifest() : aof::Manifest();
+}
+
+std::span<const aof::CheckpointEntry> HistoryRetention::HistoryOfNode(
+    const aof::Manifest& manifest) const {
+  const auto kept = static_cast<size_t>(core_.config().Integer("snapshot-keep"));
+  if (core_.role() == nullptr || manifest.checkpoints.size() <= kept) return {};
+  return std::span(manifest.checkpoints).first(manifest.checkpoints.size() - kept);
 }
 
 int64_t HistoryRetention::KeepMs() const {
@@ -45,9 +53,11 @@ void HistoryRetention::ReleaseIfDiskIsFull() {
   HF_CHECK(!directory_.has_tier() && directory_.writer() == nullptr);
   if (directory_.catalog() == nullptr) return;
   const aof::Manifest manifest = directory_.catalog()->manifest();
-  if (manifest.retained.empty()) return;
+  const size_t periods = manifest.retained.size() + HistoryOfNode(manifest).size();
+  if (periods == 0) return;
   const Result<uint64_t> free = core_.file_system().FreeBytes(directory_.LogDirectory());
-  if (free && *free < kBytesForStart) Remove(HistoryStep::Kind::kRelease, manifest.retained.back());
+  if (free && *free < kBytesForStart)
+    CarryOut({.kind = HistoryStep::Kind::kRelease, .period = periods - 1}, manifest);
 }
 
 void HistoryRetention::PrepareSave(bool by_client) {
@@ -97,7 +107,7 @@ Result<HistoryRetention::FileFacts> HistoryRetention::ReadFacts(
   if (file.type == aof::LogFileType::kCheckpoint) {
     const snapshot::CheckpointMetadata metadata =
         HF_TRY(snapshot::ReadCheckpoint(files, path, snapshot::TableChecks::kNone));
-    return FileFacts{.time_ms = metadata.cut_ms};
+    return FileFacts{.time_ms = metadata.cut_ms, .cut_frame = metadata.cut_frame};
   }
   // The files of Redis have no time, but they are older than this process.
   const aof::LogFileFacts facts = HF_TRY(aof::ReadLogFileFacts(files, path));
@@ -119,11 +129,26 @@ HistoryRetention::FileFacts HistoryRetention::FactsOf(const aof::LogFileEntry& f
   return facts;
 }
 
+HistoryRetention::FileFacts HistoryRetention::FactsOf(const aof::CheckpointEntry& checkpoint) {
+  return FactsOf(
+      aof::LogFileEntry{.name = checkpoint.name, .type = aof::LogFileType::kCheckpoint, .id = {}});
+}
+
+// Returns the time of the oldest checkpoint that the Raft log continues, or 0.
+UnixMs HistoryRetention::StartOfNode(const aof::Manifest& manifest) {
+  for (const aof::CheckpointEntry& entry : manifest.checkpoints) {
+    const FileFacts facts = FactsOf(entry);
+    if (facts.cut_frame && core_.role()->LogBytesBetween(*facts.cut_frame, *facts.cut_frame))
+      return facts.time_ms;
+  }
+  return 0;
+}
+
 // Returns the earliest time that can be restored without the retained files, or 0.
 UnixMs HistoryRetention::StartOfListedFiles(const aof::Manifest& manifest) {
+  if (core_.role() != nullptr) return StartOfNode(manifest);
   for (const aof::CheckpointEntry& entry : manifest.checkpoints) {
-    if (!entry.log_sequence) continue;
-    return FactsOf({.name = entry.name, .type = aof::LogFileType::kCheckpoint, .id = {}}).time_ms;
+    if (entry.log_sequence) return FactsOf(entry).time_ms;
   }
   if (manifest.base) return FactsOf(*manifest.base).time_ms;
   if (!manifest.checkpoints.empty() || manifest.incremental.empty()) return 0;
@@ -160,31 +185,97 @@ std::vector<MeasuredPeriod> HistoryRetention::MeasurePeriods(
   return periods;
 }
 
+// The sizes decide how many periods there are, because `snapshot-keep` may have changed since they
+// were measured.
+std::vector<MeasuredPeriod> HistoryRetention::MeasureNodePeriods(
+    const aof::Manifest& manifest, std::span<const uint64_t> checkpoint_bytes) {
+  std::vector<MeasuredPeriod> periods(checkpoint_bytes.empty() ? HistoryOfNode(manifest).size()
+                                                               : checkpoint_bytes.size());
+  if (periods.empty()) return periods;
+  HF_CHECK(periods.size() < manifest.checkpoints.size());
+  FileFacts end = FactsOf(manifest.checkpoints[periods.size()]);
+  for (size_t i = periods.size(); i-- > 0;) {
+    const FileFacts start = FactsOf(manifest.checkpoints[i]);
+    std::optional<uint64_t> log_bytes = 0;
+    if (start.cut_frame)
+      log_bytes = core_.role()->LogBytesBetween(*start.cut_frame, end.cut_frame.value_or(0));
+    periods[i] = {.begin_ms = start.time_ms,
+                  .end_ms = end.time_ms,
+                  .start_bytes = checkpoint_bytes.empty() ? 0 : checkpoint_bytes[i],
+                  .log_bytes = log_bytes.value_or(0),
+                  .has_writes = !start.cut_frame || start.cut_frame != end.cut_frame,
+                  .lacks_start = start.is_missing,
+                  .has_gap = !log_bytes};
+    if (start.cut_frame) end = start;
+  }
+  return periods;
+}
+
+// A checkpoint that cannot be read for the moment may need the whole log.
+void HistoryRetention::ProtectLogOfNode(const aof::Manifest& manifest) {
+  for (const aof::CheckpointEntry& entry : manifest.checkpoints) {
+    const FileFacts facts = FactsOf(entry);
+    if (!facts.is_missing) return core_.role()->KeepLogAfter(facts.cut_frame.value_or(0));
+  }
+}
+
+// A node reads its whole log when it starts, and keeps the position of each entry in memory. So its
+// logs have a second limit, which only the newest period may exceed.
+std::optional<HistoryStep> HistoryRetention::NextStep(std::span<const MeasuredPeriod> periods,
+                                                      const HistoryLimits& limits) const {
+  constexpr uint64_t kPartOfRetention = 4;
+  const std::optional<HistoryStep> step = NextHistoryStep(periods, limits);
+  if (core_.role() == nullptr || periods.empty() ||
+      (step && step->kind == HistoryStep::Kind::kRelease))
+    return step;
+  std::vector<MeasuredPeriod> logs(periods.begin(), periods.end());
+  for (MeasuredPeriod& period : logs) period.start_bytes = 0;
+  const auto retention = static_cast<uint64_t>(core_.config().Integer("cluster-log-retention"));
+  HistoryLimits of_logs = limits;
+  of_logs.bytes =
+      std::min(limits.bytes, std::max(retention / kPartOfRetention, logs.back().log_bytes + 1));
+  return NextHistoryStep(logs, of_logs);
+}
+
 bool HistoryRetention::Trim(const aof::Manifest& manifest,
                             std::span<const uint64_t> checkpoint_bytes, DiskUsage& usage) {
   if (!manifest.hash_key) return false;
   const MutexLock lock(mutex_);
   previous_facts_ = std::exchange(facts_, {});
-  const std::vector<MeasuredPeriod> periods = MeasurePeriods(manifest, checkpoint_bytes);
+  const std::vector<MeasuredPeriod> periods = core_.role() != nullptr
+                                                  ? MeasureNodePeriods(manifest, checkpoint_bytes)
+                                                  : MeasurePeriods(manifest, checkpoint_bytes);
   usage.history = 0;
-  for (const MeasuredPeriod& period : periods)
+  for (const MeasuredPeriod& period : periods) {
     usage.history += period.start_bytes + period.log_bytes;
+    usage.retained -= std::min(usage.retained, period.log_bytes);
+  }
   const HistoryLimits limits{.now_ms = core_.clock().NowMs(),
                              .keep_ms = KeepMs(),
                              .bytes = Allowance(usage, !periods.empty())};
   has_space_.store(limits.bytes > 0);
   // If the start fails, the operator may need the history, however old it is.
   const bool may_remove = !core_.loading() || usage.history > limits.bytes;
-  const std::optional<HistoryStep> step = NextHistoryStep(periods, limits);
+  const std::optional<HistoryStep> step = NextStep(periods, limits);
   if (step && may_remove && directory_.CheckOwnership()) {
-    HF_CHECK(step->period < manifest.retained.size());
-    Remove(step->kind, manifest.retained[step->period]);
+    CarryOut(*step, manifest);
     return true;
   }
+  if (core_.role() != nullptr) ProtectLogOfNode(manifest);
   oldest_end_ms_.store(periods.empty() ? 0 : periods.front().end_ms);
   earliest_ms_.store(periods.empty() ? StartOfListedFiles(manifest)
                                      : std::min(periods.front().begin_ms, periods.front().end_ms));
   return false;
+}
+
+void HistoryRetention::CarryOut(const HistoryStep& step, const aof::Manifest& manifest) {
+  if (core_.role() == nullptr) {
+    HF_CHECK(step.period < manifest.retained.size());
+    return Remove(step.kind, manifest.retained[step.period]);
+  }
+  HF_CHECK(step.period + 1 < manifest.checkpoints.size());
+  const int64_t last = manifest.checkpoints[step.period].sequence;
+  directory_.catalog()->RemoveCheckpoints(step.kind == HistoryStep::Kind::kMerge ? last : 0, last);
 }
 
 // The files go first, because the manifest needs space. If it is not written now, it lists missing

@@ -1,5 +1,7 @@
-// Applies `history-keep` to a standalone store. Snapshots and rewrites retain the files that they
-// replace, and this class measures those files and removes them as history_policy.h decides.
+// Applies `history-keep`. Snapshots and rewrites retain the files that they replace, and this class
+// measures those files and removes them as history_policy.h decides. On a node of a cluster, a
+// period is a listed checkpoint with the Raft log up to the next one. The node deletes that log
+// itself when it learns that the checkpoint is gone.
 //
 // The DiskMeter owns it, and calls Trim within each measurement, so the history yields before a
 // budget sees that space is short. Any thread that holds no shard lock may call it. Nothing here
@@ -9,6 +11,7 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -36,6 +39,8 @@ class HistoryRetention {
   void PrepareSave(bool by_client);
   // The result is empty if the store cannot have a history.
   aof::Manifest CurrentManifest() const;
+  // Returns the checkpoints of a node that `snapshot-keep` alone would not keep, oldest first.
+  std::span<const aof::CheckpointEntry> HistoryOfNode(const aof::Manifest& manifest) const;
   // Takes one step and returns true if the history exceeds a limit. `checkpoint_bytes` has the size
   // of each retained checkpoint, oldest first, and is empty if they could not be measured.
   bool Trim(const aof::Manifest& manifest, std::span<const uint64_t> checkpoint_bytes,
@@ -50,6 +55,7 @@ class HistoryRetention {
     uint64_t bytes = 0;  // It is 0 for a checkpoint.
     bool has_writes = true;
     bool is_missing = false;
+    std::optional<uint64_t> cut_frame = std::nullopt;  // Only a readable checkpoint has it.
   };
 
   LogCatalog* Catalog() const;
@@ -62,6 +68,15 @@ class HistoryRetention {
   std::vector<MeasuredPeriod> MeasurePeriods(const aof::Manifest& manifest,
                                              std::span<const uint64_t> checkpoint_bytes)
       HF_REQUIRES(mutex_);
+  FileFacts FactsOf(const aof::CheckpointEntry& checkpoint) HF_REQUIRES(mutex_);
+  UnixMs StartOfNode(const aof::Manifest& manifest) HF_REQUIRES(mutex_);
+  std::vector<MeasuredPeriod> MeasureNodePeriods(const aof::Manifest& manifest,
+                                                 std::span<const uint64_t> checkpoint_bytes)
+      HF_REQUIRES(mutex_);
+  void ProtectLogOfNode(const aof::Manifest& manifest) HF_REQUIRES(mutex_);
+  std::optional<HistoryStep> NextStep(std::span<const MeasuredPeriod> periods,
+                                      const HistoryLimits& limits) const;
+  void CarryOut(const HistoryStep& step, const aof::Manifest& manifest);
   void Remove(HistoryStep::Kind kind, const aof::HistoryPeriod& period);
 
   Core& core_;

@@ -25,10 +25,13 @@ Result<bool> ContinueLogFrom(const StoreParts& parts, uint64_t log_index, const 
   return false;
 }
 
-// An export of an earlier time needs the older checkpoints that `snapshot-keep` has kept.
+// An export of an earlier time needs the older checkpoints that `snapshot-keep` has kept. Those of
+// `history-keep` are given up, because they may share a damaged table with the replaced one.
 std::vector<aof::CheckpointEntry> CheckpointsBefore(const StoreParts& parts,
                                                     const aof::Manifest& manifest, uint64_t index) {
   std::vector<aof::CheckpointEntry> older = manifest.checkpoints;
+  const int64_t surplus = std::ssize(older) - parts.config->Integer("snapshot-keep");
+  if (surplus > 0) older.erase(older.begin(), older.begin() + surplus);
   if (!older.empty()) older.pop_back();
   std::erase_if(older, [&](const aof::CheckpointEntry& entry) {
     const auto metadata = snapshot::ReadCheckpoint(

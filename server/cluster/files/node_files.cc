@@ -8,7 +8,6 @@
 #include "engine/support/parse_text.h"
 #include "engine/support/whole_file.h"
 #include "holdfast/check.h"
-#include "server/cluster/log/raft_log.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -160,22 +159,6 @@ Result<std::optional<ListedCheckpoint>> ReadNewestCheckpoint(FileSystem& files,
         fmt::format("checkpoint {} is not the one that the manifest lists", newest.path));
   }
   return newest;
-}
-
-std::optional<uint64_t> ReadOldestSnapshotIndex(FileSystem& files, const config::Config& config) {
-  const auto manifest = aof::ReadManifest(files, ManifestPath(config));
-  if (!manifest) return 0;
-  for (const aof::CheckpointEntry& entry : manifest->checkpoints) {
-    const std::string path = aof::JoinPath(ManifestDirectory(config), entry.name);
-    const auto bytes =
-        ReadWholeFile(files, aof::JoinPath(path, aof::kCheckpointFile), kMostMetadataBytes);
-    if (!bytes && bytes.error().code != ErrorCode::kNotFound &&
-        bytes.error().code != ErrorCode::kCorruption)
-      return 0;
-    if (const auto metadata = snapshot::ParseCheckpoint(bytes.value_or(""), path))
-      return IndexOfCut(metadata->cut_frame);
-  }
-  return std::nullopt;
 }
 
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t most_bytes) {

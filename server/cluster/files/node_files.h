@@ -73,11 +73,6 @@ Result<std::optional<ListedCheckpoint>> ReadNewestCheckpoint(FileSystem& files,
                                                              const config::Config& config,
                                                              const aof::Manifest& manifest);
 
-// The index of the newest entry in the oldest checkpoint that `snapshot-keep` has kept. An export
-// of an earlier time needs the log after that entry. Damaged checkpoints do not count. After an
-// error that may pass it returns 0, so that no log is deleted.
-std::optional<uint64_t> ReadOldestSnapshotIndex(FileSystem& files, const config::Config& config);
-
 // A longer file is kCorruption.
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t most_bytes);
 

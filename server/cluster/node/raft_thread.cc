@@ -353,9 +353,7 @@ void RaftThread::FillReport(FollowerReport& report) const {
 std::optional<uint64_t> RaftThread::OldestSentIndex() const { return transfer_->OldestSentIndex(); }
 
 std::optional<uint64_t> RaftThread::OldestCheckpointIndex() const {
-  const StoreParts& parts = options_.parts;
-  if (parts.config->Integer("snapshot-keep") == 1) return std::nullopt;
-  return ReadOldestSnapshotIndex(*parts.file_system, *parts.config);
+  return store_ != nullptr ? store_->oldest_checkpoint_index() : 0;
 }
 
 // The monitor's figure is too old to go by once the disk is nearly full.

@@ -411,7 +411,7 @@ Status Replica::NoteSnapshot() {
   return consensus_->NoteSnapshot(index, FirstKeptIndex(index, needed));
 }
 
-// The free space and the configuration also change between snapshots.
+// The free space, the configuration and the oldest checkpoint also change between snapshots.
 Status Replica::TrimLog() {
   if (trimmed_ms_ > consensus_->now_ms() - consensus_->clock().heartbeat_ms()) return {};
   trimmed_ms_ = consensus_->now_ms();
@@ -423,13 +423,15 @@ Status Replica::TrimLog() {
   if ((log_full_since_ms_ || options_.host->LogRoom() < kLowLogRoomBytes) &&
       AppliedIndex() > consensus_->snapshot_index())
     options_.host->RequestSnapshot();
-  return consensus_->DropLogBefore(FirstKeptIndex(consensus_->snapshot_index(), /*needed=*/0));
+  const uint64_t needed =
+      std::min(options_.host->OldestCheckpointIndex().value_or(0), LeastStoredIndex());
+  return consensus_->DropLogBefore(FirstKeptIndex(consensus_->snapshot_index(), needed));
 }
 
-// The log before a snapshot stays for members that are behind, up to a limit. It stays beyond that
-// limit from the time a member begins to fetch an older snapshot until it has caught up, which it
-// would otherwise never do, and while this node is fetching one. But it never takes more space than
-// it leaves free.
+// The log before a snapshot stays for restores and for members that are behind, up to a limit. It
+// stays beyond that limit from the time a member begins to fetch an older snapshot until it has
+// caught up, which it would otherwise never do, and while this node is fetching one. But it never
+// takes more space than it leaves free.
 uint64_t Replica::FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const {
   const auto most_bytes = static_cast<uint64_t>(options_.config->Integer("cluster-log-retention"));
   const uint64_t retained = std::max(needed, FirstRetained(*log_, snapshot_index, most_bytes));

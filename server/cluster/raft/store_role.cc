@@ -63,6 +63,14 @@ RaftStatus StoreRole::status() const {
   return status_;
 }
 
+// While the log is closed, nothing is known to be gone.
+std::optional<uint64_t> StoreRole::LogBytesBetween(uint64_t older, uint64_t newer) const {
+  const std::shared_ptr<const RaftLog> log = status().log;
+  if (log == nullptr) return 0;
+  if (IndexOfCut(older) < log->base_index()) return std::nullopt;
+  return log->BytesBetween(IndexOfCut(older), IndexOfCut(std::max(older, newer)));
+}
+
 void StoreRole::Publish(const RaftStatus& status) {
   HF_CHECK((status.leader_term == 0) == (status.barrier_index == 0));
   bool wakes = false;

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -71,8 +72,12 @@ class StoreRole final : public ClusterRole {
   bool ServesStaleReads() const override;
   bool HoldsLease() const override;
   void RequestConfirmation(uint64_t position) override { log_.RequestConfirmation(position); }
+  std::optional<uint64_t> LogBytesBetween(uint64_t older, uint64_t newer) const override;
+  void KeepLogAfter(uint64_t oldest) override { oldest_index_.store(IndexOfCut(oldest)); }
 
   // ---- by the raft thread
+  // The newest entry in the store's oldest checkpoint. It is 0 until the store has reported that.
+  uint64_t oldest_checkpoint_index() const { return oldest_index_.load(); }
   void Publish(const RaftStatus& status);
   // Whether the ring's records are to become entries of this term.
   bool LeadsIn(uint64_t term) const;
@@ -112,6 +117,7 @@ class StoreRole final : public ClusterRole {
   std::atomic<int> permits_{0};
   std::atomic<int64_t> lease_end_ms_{kNever};
   std::atomic<int64_t> fresh_at_ms_{kNever};
+  std::atomic<uint64_t> oldest_index_{0};
 
   mutable Mutex mutex_;
   RaftStatus status_ HF_GUARDED_BY(mutex_);

@@ -26,6 +26,8 @@ class IdleRole final : public ClusterRole, aof::LogFront, commands::ClusterNode 
   bool ServesStaleReads() const override { return true; }
   bool HoldsLease() const override { return false; }
   void RequestConfirmation(uint64_t) override {}
+  std::optional<uint64_t> LogBytesBetween(uint64_t, uint64_t) const override { return 0; }
+  void KeepLogAfter(uint64_t) override {}
 
   aof::AdmissionState Admission(bool, uint64_t, aof::PlaceClaim&) override { return {}; }
   std::string RefusalReason() const override { return {}; }

@@ -569,7 +569,6 @@ TEST(NodeCheck, ExportsAPrefixOfTheLogFromTheRightCheckpoint) {
   site.SnapshotAt(4);
   site.AppendCommand(4'000'000'003'500, {"FLUSHALL"});
   site.AppendCommand(4'000'000'002'500, {"SET", "d", "3"});  // The next leader's clock is behind.
-  EXPECT_EQ(ReadOldestSnapshotIndex(site.files, site.config), 2U);
   EXPECT_EQ(ExportOf(site, "4000000000"), "SET a 0 ");
   EXPECT_EQ(ExportOf(site, "4000000001"), "SET a 0 SET b 1 ");
   EXPECT_THAT(ExportOf(site, "4000000003.499", aof::kCheckFailed),

@@ -61,6 +61,11 @@ uint64_t KeysInKeyspace(keyspace::Keyspace& keyspace) {
   return keys;
 }
 
+aof::PreambleOpener PreamblesOfStore(Core& core, snapshot::RdbReadOptions options = {}) {
+  options.skips_unsupported_types = core.config().Bool("skip-unsupported-types");
+  return snapshot::RdbPreambles(options);
+}
+
 }  // namespace
 
 Recovery::Recovery(Core& core, DataDirectory& directory, SaveScheduler& scheduler)
@@ -250,7 +255,7 @@ Status Recovery::ReplayAndTruncate(aof::LogEnd& end) {
   const aof::LogLocation& location = *directory_.location();
   aof::LogReader reader(files, location.sources,
                         {.first_frame = directory_.FirstFrame(),
-                         .open_preamble = snapshot::RdbPreambles({.counts = &rdb_counts_})});
+                         .open_preamble = PreamblesOfStore(core_, {.counts = &rdb_counts_})});
   const int64_t started_ns = core_.clock().MonotonicNs();
   if (const uint64_t bytes = total_bytes_.load(std::memory_order_relaxed);
       bytes >= kLargeLogBytes) {
@@ -378,8 +383,8 @@ Status Recovery::ReplayImportedLog() {
   aof::LogReader reader(
       core_.file_system(), import_->sources,
       {.first_frame = directory_.FirstFrame(),
-       .open_preamble = snapshot::RdbPreambles(
-           {.drop_expired_at_ms = core_.clock().NowMs(), .counts = &rdb_counts_})});
+       .open_preamble = PreamblesOfStore(
+           core_, {.drop_expired_at_ms = core_.clock().NowMs(), .counts = &rdb_counts_})});
   HF_TRY_STATUS(Replay(reader, "Importing " + import_->path));
   HF_TRY_STATUS(CheckVerdict(reader, "; the rest of the log is not imported"));
   WarnIfClockIsBehind();
@@ -478,7 +483,7 @@ void Recovery::ReportProgress() {
 
 Status Recovery::VerifyLog(const aof::LogLocation& location) {
   aof::LogReader reader(core_.file_system(), location.sources,
-                        {.open_preamble = snapshot::RdbPreambles()});
+                        {.open_preamble = PreamblesOfStore(core_)});
   aof::LogBatch batch;
   while (HF_TRY(reader.Next(batch))) continue;
   if (reader.verdict().kind == aof::LogVerdict::Kind::kSound) return {};
@@ -499,7 +504,7 @@ Status Recovery::ReloadLog() {
   for (int i = 0; i < keyspace.databases(); ++i) keyspace.Flush(all_shards, i, false);
   execution_->libraries().Flush();
   aof::LogReader reader(core_.file_system(), location.sources,
-                        {.open_preamble = snapshot::RdbPreambles()});
+                        {.open_preamble = PreamblesOfStore(core_)});
   Status replayed = ReplayLogUnderGate(*execution_, reader);
   if (replayed && reader.verdict().kind != aof::LogVerdict::Kind::kSound)
     replayed = MakeError(ErrorCode::kCorruption, reader.verdict().Text());

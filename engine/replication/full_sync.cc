@@ -6,8 +6,10 @@
 #include <string>
 #include <utility>
 
+#include "aof/check/time_text.h"
 #include "aof/read/preamble.h"
 #include "engine/core/settings_keeper.h"
+#include "engine/keyspace/locked_shards.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/replication/sync_load.h"
 #include "engine/support/printable.h"
@@ -25,6 +27,25 @@ std::unexpected<Error> AboutRdb(std::string_view what, const Error& error) {
 }
 
 std::unexpected<Error> SyncCancelled() { return MakeError(ErrorCode::kUnavailable, "cancelled"); }
+
+uint64_t CountReplacedKeys(keyspace::Keyspace& keyspace) {
+  keyspace::LockedShards locks(keyspace);
+  uint64_t keys = 0;
+  for (int i = 0; i < keyspace.databases(); ++i) keys += keyspace.SizeOf(locks, i).keys;
+  return keys;
+}
+
+// A cluster is rarely meant to be a replica, and a single command empties all of its nodes. The
+// deletion is logged in this millisecond or later.
+void WarnIfClusterLosesKeys(Core& core) {
+  const uint64_t keys = core.role() != nullptr ? CountReplacedKeys(core.keyspace()) : 0;
+  if (keys == 0) return;
+  core.Report(LogLevel::kWarning,
+              fmt::format("Replication: the primary's data replaces the cluster's {} key{}. For as "
+                          "long as a node has that history, 'aof-check --at {} --restore NEW_DIR' "
+                          "on its directory restores the present data",
+                          keys, keys == 1 ? "" : "s", aof::UnixTimeText(core.clock().NowMs() - 1)));
+}
 
 }  // namespace
 
@@ -64,6 +85,7 @@ Status FullSync::Replace() {
   if (!kept) return AboutRdb("cannot be kept, and the data is unchanged", kept.error());
   core.Report(LogLevel::kNotice,
               fmt::format("Replication: replacing the data by an RDB file of {} bytes", *bytes));
+  if (!parts_.writer.position().incomplete) WarnIfClusterLosesKeys(core);
   // The load goes on if the connection breaks or another request comes, because half of the data is
   // worth nothing.
   const auto waiting = [this](std::string_view reason) {
@@ -134,7 +156,9 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
     figures.state = LinkState::kVerifying;
     figures.rdb_bytes = figures.rdb_received_bytes = bytes;
   });
-  const auto rdb = HF_TRY(snapshot::RdbPreambles()(file.file(), bytes));
+  const bool skips = parts_.core.config().Bool("skip-unsupported-types");
+  const auto rdb =
+      HF_TRY(snapshot::RdbPreambles({.skips_unsupported_types = skips})(file.file(), bytes));
   for (aof::LogBatch batch; HF_TRY(rdb->Next(batch)); batch.Clear()) {
     if (!parts_.control.IsCurrent(parts_.job)) return SyncCancelled();
     for (const aof::LogCommand& command : batch.commands) {

@@ -178,6 +178,7 @@ Error PrimaryLink::Stream(const LinkParts& parts) {
   const uint64_t first_offset = parts.writer.position().offset;
   const int64_t started_ms = core_.clock().MonotonicMs();
   Error error = StreamFollower(parts, *execution_.services().persistence).Run();
+  parts.writer.ReportSkipped();
   if (parts.writer.position().offset != first_offset) retry_delay_ = kFirstRetryDelay;
   if (!parts.writer.TakeDataDiffers()) return error;
   const std::chrono::milliseconds streamed(core_.clock().MonotonicMs() - started_ms);
@@ -214,10 +215,11 @@ void PrimaryLink::ReportEnd(const LinkControl::Job& job, const Error& error) {
   const std::string primary = job.primary.value_or(commands::Endpoint{}).Text();
   if (error.code == ErrorCode::kUnsupported) {
     control_.Halt(job);
+    const bool skips = core_.config().Bool("skip-unsupported-types");
     core_.Report(LogLevel::kWarning,
-                 fmt::format("Replication from {} has stopped: {}. Nothing was skipped. Repeat "
+                 fmt::format("Replication from {} has stopped: {}. {}Repeat "
                              "REPLICAOF to try a full synchronization",
-                             primary, error.message));
+                             primary, error.message, skips ? "" : "Nothing was skipped. "));
   } else if (const std::string report = fmt::format("{} {}", job.number, error.message);
              std::exchange(reported_error_, report) != report) {
     core_.Report(

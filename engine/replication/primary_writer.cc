@@ -64,15 +64,21 @@ std::string AddressOfPrimary(Core& core, const PrimaryPosition& position) {
 
 std::unexpected<Error> CannotApply(std::span<const std::string_view> args,
                                    std::string_view reason) {
-  return MakeError(
-      ErrorCode::kUnsupported,
-      PrintableExcerpt(fmt::format("cannot apply {}: {}", DescribeLogged(args), reason)));
+  std::string message =
+      PrintableExcerpt(fmt::format("cannot apply {}: {}", DescribeLogged(args), reason));
+  if (WritesUnsupportedType(args))
+    message += "; set 'skip-unsupported-types yes' to leave out the keys of that type";
+  return MakeError(ErrorCode::kUnsupported, std::move(message));
 }
 
 }  // namespace
 
 PrimaryWriter::PrimaryWriter(Execution& execution, std::function<bool()> is_awaited)
-    : is_awaited_(std::move(is_awaited)), writer_(execution) {}
+    : is_awaited_(std::move(is_awaited)),
+      writer_(execution),
+      skipped_([this](const std::string& warning) {
+        thread_.core.Report(LogLevel::kWarning, "Replication: " + warning);
+      }) {}
 
 bool PrimaryWriter::Begin() {
   const bool leads = thread_.role.TryLead();
@@ -134,6 +140,7 @@ Status PrimaryWriter::Clear(const PrimaryPosition& position, const Waiting& wait
 // Counts the groups before the first one that has a command which this store does not know.
 Status PrimaryWriter::Resolve(const aof::LogBatch& batch, size_t& groups) {
   commands_.clear();
+  skips_unsupported_types_ = thread_.core.config().Bool("skip-unsupported-types");
   for (const aof::LogGroup& group : batch.groups) {
     HF_CHECK(group.first_command == commands_.size());
     for (const aof::LogCommand& logged : batch.Commands(group)) {
@@ -147,6 +154,9 @@ Status PrimaryWriter::Resolve(const aof::LogBatch& batch, size_t& groups) {
 }
 
 Status PrimaryWriter::ResolveCommand(PreparedCommand& command, uint32_t database) {
+  // A PING takes the place of a skipped command, so that the slices need no special case for it.
+  static constexpr std::string_view kPlaceholder[] = {"PING"};
+  if (skips_unsupported_types_ && WritesUnsupportedType(command.args)) command.args = kPlaceholder;
   if (!ResolveLogged(thread_.core, command, static_cast<int>(database), {}, 0)) {
     if (command.entry == nullptr) return CannotApply(command.args, "the command is unknown");
     if (std::cmp_greater_equal(database, thread_.keyspace.databases())) {
@@ -277,11 +287,14 @@ Status PrimaryWriter::RunGroup(const aof::LogBatch& batch, const aof::LogGroup& 
   for (size_t i = group.first_command; i < group.first_command + group.command_count; ++i) {
     if (i % kMaxPrefetchedCommands == 0) thread_.locker.Prefetch(std::span(commands_).subspan(i));
     Select(static_cast<int>(batch.commands[i].database));
-    if (HasNoEffect(commands_[i])) {
+    const std::span<const std::string_view> args = batch.Args(batch.commands[i]);
+    const bool is_skipped = args.data() != commands_[i].args.data();
+    if (!is_skipped && HasNoEffect(commands_[i])) {
       CountCall(commands_[i], DiscardSink());
       continue;
     }
-    const Status applied = RunCommand(session_.database, commands_[i], now_ms);
+    const Status applied = is_skipped ? SkipCommand(session_.database, args, now_ms)
+                                      : ApplyCommand(session_.database, commands_[i], now_ms);
     thread_.loader.Unpin();
     HF_TRY_STATUS(applied);
   }
@@ -307,6 +320,35 @@ void PrimaryWriter::Select(int database) {
   if (database == session_.database) return;
   session_.SetDatabase(database);
   CountFraming({"SELECT", IntegerText(database).view()});
+}
+
+// The command has taken effect on the primary. If a RENAME or a COPY finds no source here, that key
+// has been skipped.
+Status PrimaryWriter::ApplyCommand(int database, const PreparedCommand& command, UnixMs now_ms) {
+  const std::string_view name = command.entry->spec->name;
+  if (!skips_unsupported_types_ || only_logs_ || (name != "copy" && !name.starts_with("rename")))
+    return RunCommand(database, command, now_ms);
+  const uint64_t changes = thread_.stats.counters().changes.value();
+  Status applied = RunCommand(database, command, now_ms);
+  const bool lacks_source = applied ? thread_.stats.counters().changes.value() == changes
+                                    : applied.error().message.ends_with("ERR no such key");
+  if (!lacks_source || !KeyOverwrittenBy(static_cast<uint32_t>(database), command.args))
+    return applied;
+  data_differs_ = false;
+  thread_.loader.Unpin();
+  return SkipCommand(database, command.args, now_ms);
+}
+
+Status PrimaryWriter::SkipCommand(int database, std::span<const std::string_view> args,
+                                  UnixMs now_ms) {
+  skipped_.Note(static_cast<uint32_t>(database), args);
+  const std::optional<OverwrittenKey> key = KeyOverwrittenBy(static_cast<uint32_t>(database), args);
+  if (!key) return {};
+  const std::string_view deletion[] = {"DEL", key->name};
+  PreparedCommand command{.args = deletion, .entry = nullptr, .key = {}};
+  HF_TRY_STATUS(ResolveCommand(command, key->database));
+  Select(static_cast<int>(key->database));
+  return RunCommand(session_.database, command, now_ms);
 }
 
 Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, UnixMs now_ms) {

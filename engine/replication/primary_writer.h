@@ -24,6 +24,7 @@
 #include "engine/core/primary_position.h"
 #include "engine/execution/slice_writer.h"
 #include "engine/execution/state/prepared_command.h"
+#include "engine/persistence/replay/unsupported_types.h"
 #include "engine/session/session.h"
 #include "holdfast/reply.h"
 #include "holdfast/result.h"
@@ -59,6 +60,8 @@ class PrimaryWriter {
   // Whether the last error came from a command that this store knows, but that does not fit its
   // data.
   bool TakeDataDiffers() { return std::exchange(data_differs_, false); }
+  // Logs how many commands `skip-unsupported-types` has left out so far.
+  void ReportSkipped() { skipped_.ReportTotal(); }
   // Logs a new position without a change of the data.
   Status Record(const PrimaryPosition& position, const Waiting& waiting);
   // Deletes all keys and functions, and logs `position`.
@@ -80,7 +83,9 @@ class PrimaryWriter {
   bool IsAdmitted(uint64_t bytes, bool frees, std::string& reason);
   void LetReadersIn();
   Status RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group);
+  Status ApplyCommand(int database, const PreparedCommand& command, UnixMs now_ms);
   Status RunCommand(int database, const PreparedCommand& command, UnixMs now_ms);
+  Status SkipCommand(int database, std::span<const std::string_view> args, UnixMs now_ms);
   bool IsCounted() const { return !position_.position.incomplete; }
   void CountCall(const PreparedCommand& command, const ReplySink& reply);
   void CountFraming(std::initializer_list<std::string_view> args);
@@ -92,6 +97,8 @@ class PrimaryWriter {
   ThreadState& thread_ = writer_.thread;
   commands::Session& session_ = writer_.session;
   std::vector<PreparedCommand> commands_;
+  SkippedCommands skipped_;
+  bool skips_unsupported_types_ = false;  // It is read once for each batch.
   PositionKeeper::Versioned position_;
   PrimaryPosition noted_;  // This is the position that the log has.
   uint64_t log_position_ = 0;

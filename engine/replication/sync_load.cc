@@ -19,12 +19,14 @@ Status SyncLoad::Clear(const PrimaryPosition& incomplete, const PrimaryWriter::W
   return {};
 }
 
-// Keys that have expired are loaded too, because only the primary may delete them.
+// Keys that have expired are loaded too, because only the primary may delete them. Keys of
+// unsupported types were listed or refused when the file was verified, and must not stop it now.
 Status SyncLoad::Run(File& file, const SyncLabel& label, const PrimaryWriter::Waiting& waiting) {
   const ProgressMeter::Task task(progress_, "Replication: loading the RDB file",
                                  ProgressUnit::kBytes, label.rdb_bytes);
   snapshot::RdbCounts counts;
-  const auto rdb = HF_TRY(snapshot::RdbPreambles({.counts = &counts})(file, label.rdb_bytes));
+  const auto rdb = HF_TRY(snapshot::RdbPreambles(
+      {.counts = &counts, .skips_unsupported_types = true})(file, label.rdb_bytes));
   const UnixMs now_ms = core_.clock().NowMs();
   control_.UpdateFigures([&](commands::LinkFigures& figures) {
     figures.state = commands::LinkState::kLoading;

@@ -17,6 +17,8 @@ std::string NameOfMetadataClass(uint64_t bits) {
   return name;
 }
 
+}  // namespace
+
 Status SkipModuleFields(RdbDecoder& in) {
   while (true) {
     const uint64_t field = HF_TRY(in.GetLength());
@@ -41,8 +43,6 @@ Status SkipModuleFields(RdbDecoder& in) {
     }
   }
 }
-
-}  // namespace
 
 // The first field says whether the record was written before or after the keys.
 Status SkipModuleAux(RdbDecoder& in) {

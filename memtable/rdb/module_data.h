@@ -19,6 +19,9 @@ namespace holdfast::memtable {
 inline constexpr uint8_t kRdbKeyMetadata = 243;
 inline constexpr int kFirstVersionWithKeyMetadata = 13;
 
+// Skips the fields that follow the ID of a module's value, and their end mark.
+Status SkipModuleFields(RdbDecoder& in);
+
 // Skips the rest of an auxiliary record, which follows its ID and belongs to no key.
 Status SkipModuleAux(RdbDecoder& in);
 

@@ -42,7 +42,9 @@ class ScoreText {
 class RdbPreamble final : public aof::Preamble {
  public:
   RdbPreamble(std::unique_ptr<RdbReader> reader, const RdbReadOptions& options)
-      : reader_(std::move(reader)), options_(options) {}
+      : reader_(std::move(reader)), options_(options) {
+    if (options.skips_unsupported_types) reader_->SkipUnsupportedTypes();
+  }
 
   Result<bool> Next(aof::LogBatch& batch) override {
     HF_CHECK(batch.groups.empty());
@@ -73,10 +75,22 @@ class RdbPreamble final : public aof::Preamble {
         "; warning: auxiliary data of modules, such as search indexes, is skipped: ";
     for (const std::string& name : reader_->skipped_modules())
       text.append(std::exchange(separator, ", ")).append(name);
-    return text;
+    return text + DescribeSkippedKeys();
   }
 
  private:
+  std::string DescribeSkippedKeys() const {
+    const uint64_t count = reader_->skipped_key_count();
+    if (count == 0) return {};
+    std::string text = fmt::format("; warning: {} key{} of unsupported types {} skipped", count,
+                                   count == 1 ? "" : "s", count == 1 ? "is" : "are");
+    std::string_view separator = ": ";
+    for (const std::string& key : reader_->skipped_keys())
+      text.append(std::exchange(separator, ", ")).append(key);
+    if (count > kMostListedKeys) text += fmt::format(", and {} more", count - kMostListedKeys);
+    return text;
+  }
+
   // What the longest command copies: key, items, the texts of scores, a time.
   static constexpr size_t kRoomForOne =
       kCopiedBytes + memtable::kMostCommandBytes +

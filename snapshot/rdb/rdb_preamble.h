@@ -28,6 +28,8 @@ struct RdbReadOptions {
   // life.
   std::optional<UnixMs> drop_expired_at_ms = {};
   RdbCounts* counts = nullptr;  // null, or outlives what is opened
+  // See RdbReader::SkipUnsupportedTypes. Preamble::Describe then lists the keys in a warning.
+  bool skips_unsupported_types = false;
 };
 
 aof::PreambleOpener RdbPreambles(const RdbReadOptions& options = {});

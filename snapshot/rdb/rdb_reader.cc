@@ -54,7 +54,40 @@ std::string Shown(std::string_view name) {
   return fmt::format("'{}'{}", Printable(name.substr(0, kShownBytes)), whole ? "" : "...");
 }
 
+// An array has the number of its elements, an optional position for ARINSERT, and then the index,
+// the form and the value of each element.
+Status SkipSparseArray(memtable::RdbDecoder& in) {
+  enum Form : uint8_t { kLongText = 0, kInteger = 1, kDouble = 2, kShortText = 3 };
+  const uint64_t elements = HF_TRY(in.GetLength());
+  const uint64_t has_position = HF_TRY(in.GetLength());
+  if (has_position > 1) return Corrupt("an array has an invalid header");
+  if (has_position == 1) HF_TRY(in.GetLength());
+  std::string text;
+  for (uint64_t i = 0; i < elements; ++i) {
+    HF_TRY(in.GetLength());
+    const uint64_t form = HF_TRY(in.GetLength());
+    if (form == kLongText || form == kShortText) {
+      HF_TRY_STATUS(in.GetString(text));
+    } else if (form == kInteger || form == kDouble) {
+      HF_TRY(in.GetLittleEndian(sizeof(uint64_t)));
+    } else {
+      return Corrupt("an element of an array has an unknown form");
+    }
+  }
+  return {};
+}
+
 }  // namespace
+
+bool HasUnsupportedType(std::string_view payload) {
+  memtable::RdbDecoder in(payload);
+  Result<uint8_t> type = in.GetByte();
+  if (type == memtable::kRdbKeyMetadata && memtable::SkipKeyMetadata(in)) type = in.GetByte();
+  if (type == static_cast<uint8_t>(RdbType::kArray)) return true;
+  if (type != static_cast<uint8_t>(RdbType::kModule2)) return false;
+  const Result<memtable::ModuleId> id = memtable::ReadModuleId(in);
+  return id && !memtable::TypeOfModule(id->name);
+}
 
 Result<std::unique_ptr<RdbReader>> RdbReader::Open(File& file, uint64_t size,
                                                    uint64_t piece_bytes) {
@@ -172,10 +205,14 @@ Result<bool> RdbReader::ReadItem(uint8_t opcode, RdbEntry& entry) {
   }
 }
 
-// False: an empty collection, which is left out.
+// Returns false if the key is left out, because it is an empty collection or its type is skipped.
 Result<bool> RdbReader::ReadKey(uint8_t type, RdbEntry& entry) {
   if (TypeName(type).empty()) return RefuseByte(type);
   HF_TRY_STATUS(in_.GetString(entry.key));
+  if (type == static_cast<uint8_t>(RdbType::kArray)) {
+    HF_TRY_STATUS(SkipValue(type, entry.key, {}));
+    return false;
+  }
   const auto collection = memtable::CollectionOfRdbType(type, of_valkey_);
   const bool is_stream = memtable::IsStreamRdbType(type);
   const bool is_module = type == static_cast<uint8_t>(RdbType::kModule2);
@@ -186,10 +223,7 @@ Result<bool> RdbReader::ReadKey(uint8_t type, RdbEntry& entry) {
   entry.type = collection.value_or(memtable::ValueType::kString);
   entry.expiry_ms = std::exchange(expiry_ms_, memtable::kNoExpiry);
   if (collection) return BeginCollection(type, entry.key);
-  if (is_module) {
-    HF_TRY_STATUS(BeginModuleValue(entry));
-    return true;
-  }
+  if (is_module) return BeginModuleValue(entry);
   if (is_stream) {
     shown_key_ = entry.key.substr(0, kShownBytes + 1);
     if (Status read = ReadStream(type, entry); !read)
@@ -250,12 +284,18 @@ Result<bool> RdbReader::NextItem(memtable::CollectionItem& item) {
   return *more;
 }
 
-Status RdbReader::BeginModuleValue(RdbEntry& entry) {
+Result<bool> RdbReader::BeginModuleValue(RdbEntry& entry) {
   constexpr uint64_t kLookAheadBytes = uint64_t{16} << 10;
   HF_CHECK(module_commands_ == nullptr);  // They would refer to the reader that is replaced below.
   const memtable::ModuleId id = memtable::ReadModuleId(in_).value_or(memtable::ModuleId());
   const auto type = memtable::TypeOfModule(id.name);
-  if (!type) return RefuseValue(static_cast<uint8_t>(RdbType::kModule2), entry.key, id.name);
+  if (id.name.empty() && skips_unsupported_types_)
+    return Corrupt("the value of a module has no valid ID");
+  if (id.name.empty()) return RefuseValue(static_cast<uint8_t>(RdbType::kModule2), entry.key);
+  if (!type) {
+    HF_TRY_STATUS(SkipValue(static_cast<uint8_t>(RdbType::kModule2), entry.key, id.name));
+    return false;
+  }
   entry.type = *type;
   entry.value.clear();
   module_key_ = entry.key;
@@ -267,6 +307,25 @@ Status RdbReader::BeginModuleValue(RdbEntry& entry) {
   auto commands = RowOf(*type).module.codec().read_commands(id, *module_fields_, module_key_);
   if (!commands) return std::unexpected(OfKey(std::move(commands).error()));
   module_commands_ = *std::move(commands);
+  return true;
+}
+
+// `module_name` is empty for an array.
+Status RdbReader::SkipValue(uint8_t type, std::string_view key, std::string_view module_name) {
+  const std::string of_module =
+      module_name.empty() ? "" : fmt::format(" (module type {})", module_name);
+  if (!skips_unsupported_types_) {
+    return RefuseValue(
+        type, key, of_module + "; a server with 'skip-unsupported-types yes' leaves such keys out");
+  }
+  shown_key_ = key.substr(0, kShownBytes + 1);
+  Status skipped = module_name.empty() ? SkipSparseArray(in_) : memtable::SkipModuleFields(in_);
+  if (!skipped) return std::unexpected(OfKey(std::move(skipped).error()));
+  expiry_ms_ = memtable::kNoExpiry;
+  if (++skipped_key_count_ <= kMostListedKeys) {
+    skipped_keys_.push_back(fmt::format("{} of database {} ({})", Shown(key), database_,
+                                        module_name.empty() ? TypeName(type) : module_name));
+  }
   return {};
 }
 
@@ -338,11 +397,9 @@ Status RdbReader::SkipModuleRecord() {
 }
 
 std::unexpected<Error> RdbReader::RefuseValue(uint8_t type, std::string_view key,
-                                              std::string_view module_name) {
-  std::string what = fmt::format("the key {} of database {} is a {}, which is not supported yet",
-                                 Shown(key), database_, TypeName(type));
-  if (!module_name.empty()) what += fmt::format(" (module type {})", module_name);
-  return Unsupported(std::move(what));
+                                              std::string_view remark) {
+  return Unsupported(fmt::format("the key {} of database {} is a {}, which is not supported yet{}",
+                                 Shown(key), database_, TypeName(type), remark));
 }
 
 Status RdbReader::ReadEnd() {

@@ -44,6 +44,12 @@ inline constexpr int kRdbVersionMax = 14;
 // Valkey 9; before that it wrote Redis's versions. Those between are neither's.
 inline constexpr int kValkeyRdbVersion = 80;
 
+// A log names at most so many of the keys that `skip-unsupported-types` has left out.
+inline constexpr size_t kMostListedKeys = 100;
+
+// Whether a payload of DUMP holds a value that RdbReader::SkipUnsupportedTypes would leave out.
+bool HasUnsupportedType(std::string_view payload);
+
 struct RdbEntry {
   uint32_t database = 0;
   std::string key;
@@ -65,6 +71,8 @@ class RdbReader {
   RdbReader(const RdbReader&) = delete;
   RdbReader& operator=(const RdbReader&) = delete;
 
+  // Makes Next leave out arrays and the values of unknown modules, instead of refusing them.
+  void SkipUnsupportedTypes() { skips_unsupported_types_ = true; }
   // Replaces `entry` by the next key, or library. False: the end, with a checksum that is right or
   // was not written. After an error, or the end, not called again.
   Result<bool> Next(RdbEntry& entry);
@@ -90,6 +98,9 @@ class RdbReader {
   uint64_t recounted_streams() const { return recounted_streams_; }
   // The first few module types whose auxiliary records have been skipped.
   const std::vector<std::string>& skipped_modules() const { return skipped_modules_; }
+  // The number of keys that were left out for their type, and descriptions of the first ones.
+  uint64_t skipped_key_count() const { return skipped_key_count_; }
+  const std::vector<std::string>& skipped_keys() const { return skipped_keys_; }
   // The database that the replication stream after this file has selected.
   uint32_t stream_database() const { return stream_database_; }
 
@@ -104,7 +115,8 @@ class RdbReader {
   Result<bool> ReadKey(uint8_t type, RdbEntry& entry);
   Result<bool> BeginCollection(uint8_t type, std::string_view key);
   Status ReadStream(uint8_t type, RdbEntry& entry);
-  Status BeginModuleValue(RdbEntry& entry);
+  Result<bool> BeginModuleValue(RdbEntry& entry);
+  Status SkipValue(uint8_t type, std::string_view key, std::string_view module_name);
   Status SkipItems();
   Error OfKey(Error error) const;
   Status ReadDatabase();
@@ -113,7 +125,7 @@ class RdbReader {
   std::unexpected<Error> RefuseOldLibrary();
   Status SkipModuleRecord();
   std::unexpected<Error> RefuseValue(uint8_t type, std::string_view key,
-                                     std::string_view module_name = {});
+                                     std::string_view remark = {});
   std::string_view TypeName(uint8_t type) const;
   uint64_t position() const { return source_.OffsetOf(in_.rest()); }
 
@@ -128,6 +140,9 @@ class RdbReader {
   bool log_base_ = false;
   uint64_t recounted_streams_ = 0;
   std::vector<std::string> skipped_modules_;
+  bool skips_unsupported_types_ = false;
+  uint64_t skipped_key_count_ = 0;
+  std::vector<std::string> skipped_keys_;
   uint32_t stream_database_ = 0;
   // Of the key that follows.
   UnixMs expiry_ms_ = memtable::kNoExpiry;

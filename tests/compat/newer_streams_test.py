@@ -19,6 +19,7 @@ from events_test import Side, events_of, without
 from harness import references
 from harness.cases import cases_in, run_suite
 from harness.checks import eventually, expect
+from harness.replication import await_error, catch_up, follow, syncs
 from harness.resp import elements, encode, parse
 from harness.seeds import default_seed
 from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess
@@ -238,6 +239,89 @@ def case_missing_types_are_named(binary, folder):
                     said = str(failed)
             expect("the import names the type: " + said,
                    name in said and "not supported" in said and "damage" not in said)
+            expect("it names the option: " + said, "skip-unsupported-types" in said)
+
+
+SKIPS = FLAGS + ["--skip-unsupported-types", "yes"]
+# The arrays have each form of element, and each expiry is followed by a key without one.
+MISSING_TYPES = """SET before 1|ARSET array 300 5 -1.5 short %s|ARINSERT inserted a b
+    PEXPIRE array 9000000|PEXPIRE inserted 9000000|VADD vectors VALUES 2 1 1 e SETATTR {}
+    PEXPIRE vectors 9000000|SELECT 2|ARRING ring 2 a b c|SET other 1|SELECT 0""" % ("long" * 20)
+WRITES_OF_MISSING_TYPES = """MSET renamed 1 copied 1 restored 1 source 1 moved 0 twin 0
+    VADD later VALUES 2 1 2 e|VSETATTR later e {}|VADD later VALUES 2 2 1 f|VREM later f
+    MULTI|ARMSET array 1 a 2 b|INCR before|ARDEL array 1|EXEC|ARDELRANGE array 2 2|ARSEEK array 9
+    RENAME inserted renamed|COPY array copied REPLACE|COPY array other DB 2 REPLACE
+    RENAMENX later newer|MOVE newer 2|PERSIST array|DEL vectors|SET vectors 1
+    COPY source twin REPLACE|RENAME source moved|RENAME moved moved"""
+
+
+def write_missing_types(client):
+    run_lines(client, WRITES_OF_MISSING_TYPES)
+    client.must("RESTORE", "restored", 0, client.must("DUMP", "array"), "REPLACE")
+    client.must("RESTORE", "plain", 0, client.must("DUMP", "before"))
+
+
+def expect_only_strings(subject, reference):
+    """The subject has the strings of the reference, and no other key."""
+    with subject.connect() as ours, reference.connect() as theirs:
+        for database in (0, 2):
+            found = []
+            for client in (ours, theirs):
+                client.must("SELECT", database)
+                found.append({key: (client.must("GET", key), client.must("PEXPIRETIME", key))
+                              for key in client.must("KEYS", "*")
+                              if client is ours or client.must("TYPE", key) == "string"})
+            expect("database %d has %s instead of %s" % (database, *found), found[0] == found[1])
+
+
+def log_of(server):
+    return Path(server.log_path).read_text(encoding="ascii")
+
+
+@needs_redis8
+def case_an_import_skips_missing_types(binary, folder):
+    with redis8(folder=folder) as reference:
+        client = reference.connect()
+        run_lines(client, MISSING_TYPES)
+        client.pipeline([["ARSET", b"\xff\n%d" % number, 0, "x"] for number in range(150)]
+                        + [["SET", "string %d" % number, 1] for number in range(50)] + [["SAVE"]])
+        with ServerProcess(binary, SKIPS + ["--import", folder + "/dump.rdb"]) as subject:
+            expect_only_strings(subject, reference)
+            said = log_of(subject)
+            expect("the list is bounded: " + said, "154 keys" in said and "and 54 more" in said)
+        client.must("FLUSHALL")
+        run_lines(client, MISSING_TYPES)
+        rewrite(client)
+        write_missing_types(client)
+        client.must("PING")  # Redis has written its log by now.
+        with ServerProcess(binary, SKIPS + ["--import", folder + "/appendonlydir"]) as subject:
+            expect_only_strings(subject, reference)
+            said = log_of(subject)
+            expect("the keys are named: " + said, "'ring' of database 2" in said
+                   and "'later' of database 0" in said and "9 commands" in said)
+        copy = os.path.join(folder, "copy")
+        shutil.copytree(folder + "/appendonlydir", copy + "/appendonlydir")
+        for _ in range(2):
+            with ServerProcess(binary, SKIPS, copy) as subject:
+                expect_only_strings(subject, reference)
+                subject.kill()
+
+
+@needs_redis8
+def case_a_replica_skips_missing_types(binary, folder):
+    with redis8(["--repl-diskless-sync-delay", "0"], folder) as primary, \
+            ServerProcess(binary, FLAGS) as replica:
+        client, control = primary.connect(), replica.connect()
+        follow(replica, primary)
+        run_lines(client, MISSING_TYPES)
+        await_error(replica, "skip-unsupported-types")
+        control.must("CONFIG", "SET", "skip-unsupported-types", "yes")
+        follow(replica, primary)
+        expect("the keys are named", "'vectors' of database 0 (vectorset)" in log_of(replica))
+        write_missing_types(client)
+        catch_up(primary, replica)
+        expect_only_strings(replica, primary)
+        expect("the stream has caused no synchronization", syncs(primary) == (2, 0))
 
 
 def case_released_entries_survive(binary, folder):

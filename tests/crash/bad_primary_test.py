@@ -149,6 +149,17 @@ def case_bad_stream_ends_at_a_whole_transaction(binary, _folder):
         expect("the log agrees", run(replica.start(), "MGET", "a", "b") == [b"2", b"1"])
 
 
+def case_only_unsupported_types_are_skipped(binary, _folder):
+    stream = (encode("SET", "a", 1) + encode("TS.ADD", "t", 1, 1) + encode("INCR", "a")
+              + encode("NEWER", "a") + encode("INCR", "a"))
+    with ServerProcess(binary, ["--skip-unsupported-types", "yes"]) as replica, \
+            ScriptedPrimary([with_length(rdb_of()) + stream, HANG]) as primary:
+        run(replica, "REPLICAOF", "127.0.0.1", primary.port)
+        await_error(replica, "'NEWER': the command is unknown")
+        await_logged(replica, "The key 't' of database 0 has an unsupported type")
+        expect("it has stopped at the unknown command", run(replica, "GET", "a") == b"2")
+
+
 def case_stopped_link_is_synchronized_anew(binary, _folder):
     first = [with_length(rdb_of()) + encode("TS.ADD", "t", 1, 1), HANG]
     second = [with_length(rdb_of(["SET", "k", "v"])), HANG]

@@ -71,7 +71,9 @@ std::string AdviceForUnsupported(FailureCause cause, const std::string& data) {
              "(FUNCTION DELETE), run SAVE there, and import that dump.rdb";
     case FailureCause::kCommand:
       return fmt::format(
-          "this command is not supported: load the log in the server that wrote it, run SAVE "
+          "this command is not supported: if it belongs to a vector set, an array or another type "
+          "that Holdfast lacks, set 'skip-unsupported-types yes' to leave such keys out; or load "
+          "the log in the server that wrote it, remove all keys of such types, run SAVE "
           "there, and import that dump.rdb; or discard this command and all later ones with "
           "'aof-check --fix {}', which keeps them in a side file",
           data);

@@ -29,8 +29,10 @@ Status VerifyDump(Core& core) {
       FindInitialData(core.file_system(), core.config(), /*has_log=*/false, core.failures()));
   if (!dump) return MakeError(ErrorCode::kNotFound, "it has been removed");
   HF_CHECK(dump->sources.size() == 1);
-  aof::LogReader reader(core.file_system(), dump->sources,
-                        {.open_preamble = snapshot::RdbPreambles()});
+  aof::LogReader reader(
+      core.file_system(), dump->sources,
+      {.open_preamble = snapshot::RdbPreambles(
+           {.skips_unsupported_types = core.config().Bool("skip-unsupported-types")})});
   aof::LogBatch batch;
   while (HF_TRY(reader.Next(batch))) continue;
   if (reader.verdict().kind == aof::LogVerdict::Kind::kSound) return {};

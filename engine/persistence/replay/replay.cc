@@ -16,6 +16,7 @@
 #include "engine/persistence/replay/bulk_load.h"
 #include "engine/persistence/replay/replay_failures.h"
 #include "engine/persistence/replay/replay_worker.h"
+#include "engine/persistence/replay/unsupported_types.h"
 
 namespace holdfast {
 namespace {
@@ -46,6 +47,11 @@ Status CheckNotCancelled(const ReplayProgress* progress) {
   return MakeError(ErrorCode::kUnavailable, "cancelled: the log was not read to its end");
 }
 
+SkippedCommands SkippedCommandsOfLog(Core& core) {
+  return SkippedCommands(
+      [&core](const std::string& warning) { core.Report(LogLevel::kWarning, warning); });
+}
+
 // A batch that adds its bytes to the progress when the last worker releases it. The reader can be
 // many seconds ahead of the workers, so its own position would overstate the progress.
 class CountedBatch {
@@ -63,7 +69,7 @@ class CountedBatch {
     file_bytes_ = reader.bytes_read() - before;
     return true;
   }
-  const aof::LogBatch& batch() const { return batch_; }
+  aof::LogBatch& batch() { return batch_; }
 
  private:
   ReplayProgress* const progress_;
@@ -235,9 +241,12 @@ bool ChangesNoData(const PreparedCommand& command) {
 Status ReplayLog(Execution& execution, aof::LogReader& reader, const ReplayOptions& options) {
   Dealer dealer(execution, reader.sources(), WorkerCount(execution.core(), options.workers),
                 options.progress);
+  const bool skips = execution.core().config().Bool("skip-unsupported-types");
+  SkippedCommands skipped = SkippedCommandsOfLog(execution.core());
   while (!dealer.Failed()) {
     const auto counted = std::make_shared<CountedBatch>(options.progress);
     if (!HF_TRY(counted->ReadFrom(reader))) break;
+    if (skips) skipped.Filter(counted->batch());
     const std::shared_ptr<const aof::LogBatch> batch(counted, &counted->batch());
     HF_TRY_STATUS(dealer.Deal(batch));
     if (options.progress == nullptr) continue;
@@ -247,6 +256,7 @@ Status ReplayLog(Execution& execution, aof::LogReader& reader, const ReplayOptio
     options.progress->commands.fetch_add(batch->commands.size(), std::memory_order_relaxed);
   }
   HF_TRY_STATUS(dealer.Finish());
+  skipped.ReportTotal();
   // Workers drop what is still queued when the replay is cancelled, even after the last batch.
   return CheckNotCancelled(options.progress);
 }
@@ -254,8 +264,11 @@ Status ReplayLog(Execution& execution, aof::LogReader& reader, const ReplayOptio
 Status ReplayLogUnderGate(Execution& execution, aof::LogReader& reader) {
   Replayer replayer(execution);
   ReplayFailures failures(execution.core());
+  const bool skips = execution.core().config().Bool("skip-unsupported-types");
+  SkippedCommands skipped = SkippedCommandsOfLog(execution.core());
   aof::LogBatch batch;
   while (HF_TRY(reader.Next(batch))) {
+    if (skips) skipped.Filter(batch);
     const std::string& file = reader.sources()[batch.source].path;
     for (const aof::LogGroup& group : batch.groups) {
       for (const aof::LogCommand& logged : batch.Commands(group)) {
@@ -270,6 +283,7 @@ Status ReplayLogUnderGate(Execution& execution, aof::LogReader& reader) {
     }
   }
   failures.ReportTotal();
+  skipped.ReportTotal();
   return {};
 }
 

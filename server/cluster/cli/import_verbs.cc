@@ -157,7 +157,8 @@ Status RestoreSettings(const ImportJob& job, SettingsRecord settings) {
 // The files are read once before the cluster is closed, so a damaged one changes nothing.
 Status ImportFiles(const ImportJob& job) {
   const uint32_t databases = HF_TRY(CheckImportTarget(job));
-  FileSources files(job.scratch);
+  const bool skips = job.config.Bool("skip-unsupported-types");
+  FileSources files(job.scratch, skips ? SkippedCommands::Report(PrintLines) : nullptr);
   HF_TRY_STATUS(files.Find(job.command.sources, job.target.shards(), job.command.accept_loss));
   const std::vector<FileSource>& sources = files.all();
   for (const StoredBackup& backup : files.backups())
@@ -168,9 +169,12 @@ Status ImportFiles(const ImportJob& job) {
   if (!job.command.with_settings && settings && job.target.chosen().none())
     PrintLines(
         "The cluster keeps its users and parameters. --with-settings restores the backup's.");
-  HF_TRY(RouteFiles(job, sources, {.databases = databases, .shards = job.target.shards()}));
+  HF_TRY(RouteFiles(
+      job, sources,
+      {.databases = databases, .shards = job.target.shards(), .skips_unsupported_types = skips}));
   return CloseAndImport(job, [&](const ImportHeartbeat&) -> Status {
-    const ImportOutput output = HF_TRY(job.target.StartOver());
+    ImportOutput output = HF_TRY(job.target.StartOver());
+    output.skips_unsupported_types = skips;
     const uint64_t keys = HF_TRY(RouteFiles(job, sources, output));
     HF_TRY_STATUS(job.target.FlushAndCheck(keys));
     if (job.command.with_settings) HF_TRY_STATUS(RestoreSettings(job, *settings));
@@ -244,6 +248,11 @@ Status ImportRedis(const ImportJob& job) {
     return MakeError(ErrorCode::kInvalidArgument,
                      "--slots, --group and --with-settings do not work with a live source");
   }
+  if (job.config.Bool("skip-unsupported-types")) {
+    PrintLines(
+        "An import from a live source skips no keys. If the source has unsupported types, "
+        "import its RDB files instead.");
+  }
   const std::string& url = job.command.sources.front();
   const commands::Endpoint first = HF_TRY(ParseRedisUrl(url));
   server::TlsDialer dialer(job.config);
@@ -316,6 +325,13 @@ Status AbortImport(RemoteGroups& groups, ImportTarget& target) {
       target.chosen().none()
           ? "The import is aborted. The cluster is empty, and accepts writes."
           : fmt::format("The import is aborted, and {} are empty.", ImportScopeText(target)));
+  // The map does not record the option, and only an import of the whole cluster can have it.
+  if (target.chosen().none()) {
+    PrintLines(
+        "If the import was run with --with-settings, the backup's users, passwords and shared\n"
+        "parameters stay in force. To return to those of a configuration file, run\n"
+        "'holdfast-server cluster apply' with that file.");
+  }
   return {};
 }
 

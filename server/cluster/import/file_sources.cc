@@ -21,11 +21,22 @@ std::unexpected<Error> UnusableSource(std::string_view path, std::string_view re
   return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", path, reason));
 }
 
-Status ReplayWholeFile(FileSystem& files, const std::string& path, ScratchReplay& replay) {
-  aof::LogReader reader(files, {{.path = path, .base = path.ends_with(".base.aof"), .id = {}}},
-                        {.open_preamble = snapshot::RdbPreambles()});
+Status ReplayWholeFile(FileSystem& files, const std::string& path, ScratchReplay& replay,
+                       const SkippedCommands::Report& report_skipped) {
+  const bool skips = report_skipped != nullptr;
+  aof::LogReader reader(
+      files, {{.path = path, .base = path.ends_with(".base.aof"), .id = {}}},
+      {.open_preamble = snapshot::RdbPreambles({.skips_unsupported_types = skips})});
   aof::LogBatch batch;
-  while (HF_TRY(reader.Next(batch))) HF_TRY_STATUS(replay.Add(batch, path));
+  SkippedCommands skipped(report_skipped);
+  while (HF_TRY(reader.Next(batch))) {
+    if (skips) skipped.Filter(batch);
+    HF_TRY_STATUS(replay.Add(batch, path));
+  }
+  skipped.ReportTotal();
+  if (const std::string& base = reader.states().front().preamble;
+      skips && base.contains("warning: "))
+    report_skipped(fmt::format("{}: {}", path, base));
   if (reader.verdict().kind == aof::LogVerdict::Kind::kSound) return {};
   return MakeError(ErrorCode::kCorruption,
                    fmt::format("{} cannot be imported: {}", path, reader.verdict().Text()));
@@ -118,7 +129,7 @@ Result<std::string> FileSources::ReplayLog(const std::string& path) {
   Status replayed;
   do {
     replay.Begin(prefix, "");
-    replayed = ReplayWholeFile(files_, path, replay);
+    replayed = ReplayWholeFile(files_, path, replay, report_skipped_);
   } while (replay.NeedsRestart());
   HF_TRY_STATUS(std::move(replayed));
   const Result<std::string> checkpoint = replay.Finish();

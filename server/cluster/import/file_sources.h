@@ -6,10 +6,12 @@
 
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/commands/slot_map.h"
 #include "engine/core/settings_record.h"
+#include "engine/persistence/replay/unsupported_types.h"
 #include "engine/scratch/cluster_backup.h"
 #include "holdfast/result.h"
 #include "server/cluster/import/scratch_space.h"
@@ -26,7 +28,9 @@ struct FileSource {
 
 class FileSources {
  public:
-  explicit FileSources(const ScratchSpace& scratch) : scratch_(scratch) {}
+  // Unless `report_skipped` is empty, keys of unsupported types are left out and reported to it.
+  FileSources(const ScratchSpace& scratch, SkippedCommands::Report report_skipped)
+      : scratch_(scratch), report_skipped_(std::move(report_skipped)) {}
   ~FileSources();
   FileSources(const FileSources&) = delete;
   FileSources& operator=(const FileSources&) = delete;
@@ -46,6 +50,7 @@ class FileSources {
   Result<std::string> ReplayLog(const std::string& path);
 
   const ScratchSpace& scratch_;
+  const SkippedCommands::Report report_skipped_;
   FileSystem& files_ = *scratch_.files;
   std::vector<FileSource> sources_;
   std::vector<StoredBackup> backups_;

@@ -27,6 +27,7 @@ struct ImportOutput {
   uint32_t databases = 0;
   memtable::HashSeed seed = {};
   commands::ShardSet shards = ~commands::ShardSet();  // The other keys of files are left out.
+  bool skips_unsupported_types = false;
 
   size_t OwnerOf(uint16_t slot) const { return owners[slot / commands::kSlotsPerShard]; }
 };

@@ -52,7 +52,8 @@ Status SnapshotRouter::ReadFile(const FileSource& source) {
 // Keys that have expired are sent too, because a live source may still give them a longer life.
 Result<uint32_t> SnapshotRouter::ReadRdb(const ImportOrigin& origin, File& file, uint64_t bytes) {
   snapshot::RdbCounts counts;
-  const auto opened = snapshot::RdbPreambles({.counts = &counts})(file, bytes);
+  const auto opened = snapshot::RdbPreambles(
+      {.counts = &counts, .skips_unsupported_types = output_.skips_unsupported_types})(file, bytes);
   if (!opened) return UnreadableRdb(origin, opened.error());
   aof::Preamble& rdb = **opened;
   for (aof::LogBatch batch;; batch.Clear()) {

@@ -9,8 +9,8 @@ import time
 
 from harness.checks import PATIENCE_S, expect
 from harness.nodes import TESTS, wait_for
-from harness.replication import peer, run, syncs
-from harness.server_process import REDIS_SERVER
+from harness.replication import info, peer, run, syncs
+from harness.server_process import REDIS_SERVER, ServerProcess
 from harness.workload import Load
 
 
@@ -122,6 +122,84 @@ def case_manual_undoes_a_flushall(stage):
     expect("the RDB file has that data too", run(redis, "GET", "changed later") == b"2")
 
 
+def history_of(node):
+    """The node's numbers of checkpoints and of bytes of history."""
+    return (len(glob.glob(node.folder + "/appendonlydir/*.checkpoint")),
+            int(info(node, "everything")["history_bytes"]))
+
+
+def restore(stage, node, moment):
+    """Returns a server with the node's data of that time."""
+    target = os.path.join(stage.folder, "restored-%s-%s" % (node, moment))
+    restored = check(node, "--at", moment, "--restore", target)
+    expect("%s restores %s: %s" % (node, moment, restored.stdout), restored.returncode == 0)
+    return stage.enter(ServerProcess(node.binary, ["--enable-debug-command", "yes"], target))
+
+
+def fill_segment(node):
+    """Without the history, the next snapshot would delete a segment of the log."""
+    for turn in range(18):
+        node.retry("SET", "large", str(turn % 10) * (1 << 20))
+
+
+def case_a_flush_is_undone_after_all_nodes_have_restarted(stage):
+    cluster = stage.own_cluster(size=3)
+    leader = cluster.leader()
+    leader.retry("MSET", *(word for number in range(500) for word in ("key:%d" % number, number)))
+    fill_segment(leader)
+    cluster.expect_equal_digests()
+    digest = leader.retry("DEBUG", "DIGEST")
+    time.sleep(0.01)  # The mistake needs a millisecond of its own.
+    leader.retry("FLUSHALL")
+    for turn in range(3):
+        cluster.leader().retry("SET", "after the mistake", turn)
+        cluster.expect_equal_digests()
+        for node in cluster.nodes:
+            node.stop()
+        for node in cluster.nodes:
+            node.start()
+    cluster.settle()
+    for node in cluster.nodes:
+        wait_for("%s keeps one older checkpoint and its log" % node,
+                 lambda: history_of(node)[0] == 2 and history_of(node)[1] > 18 << 20)
+        listing = check(node, "--history").stdout
+        moment = re.search(r"FLUSHALL.*?(\d{10}\.\d{3})", listing, re.S).group(1)
+        expect("INFO gives a time before the flush",
+               0 < int(info(node, "everything")["history_earliest_time"]) <= float(moment))
+        restored = restore(stage, node, moment)
+        expect("the flush is undone", run(restored, "DEBUG", "DIGEST") == digest)
+    for node in cluster.nodes:
+        node.must("CONFIG", "SET", "history-keep", 0)
+        node.retry("COMPACT")
+        wait_for("%s erases its history" % node, lambda: history_of(node) == (1, 0)
+                 and node.info()["raft_log_bytes"] < 16 << 20)
+
+
+def case_the_history_of_a_node_yields_to_space_and_age(stage):
+    cluster = stage.own_cluster(size=1)
+    node = cluster.leader()
+    for limit in (("max-disk", "16mb"), ("history-keep", 1)):
+        node.must("CONFIG", "SET", "max-disk", 0)
+        fill_segment(node)
+        node.stop()
+        node.start()
+        wait_for("the node has a history", lambda: history_of(node)[1] > 18 << 20)
+        node.must("CONFIG", "SET", *limit)
+        wait_for("it yields to %s" % limit[0], lambda: history_of(node) == (1, 0)
+                 and node.info()["raft_log_bytes"] < 16 << 20)
+        expect("no key is lost", node.retry("STRLEN", "large") == 1 << 20)
+
+
+def case_replicaof_names_the_time_that_restores_a_cluster(stage):
+    primary = stage.enter(peer(REDIS_SERVER))
+    node = stage.own_cluster(size=1).leader()
+    node.retry("MSET", "a", 1, "b", 2, "c", 3)
+    node.retry("REPLICAOF", "127.0.0.1", primary.port)
+    wait_for("the cluster is empty", lambda: node.command("DBSIZE") == 0)
+    moment = re.search(r"the cluster's 3 keys.* --at ([\d.]+)", node.log()).group(1)
+    expect("that time has the keys", run(restore(stage, node, moment), "DBSIZE") == 3)
+
+
 def case_check_accepts_a_busy_node_and_advises_for_a_damaged_one(stage):
     cluster = stage.own_cluster(size=1)
     node = cluster.leader()
@@ -158,7 +236,7 @@ def case_new_cluster_follows_no_primary(stage):
     run(primary, "FLUSHALL")
     served = syncs(primary)
     restored = cluster.new_node(folder=backup)
-    restored.tool("init")
+    expect("the new cluster's level is named", "at level 1" in restored.tool("init").stdout)
     expect("the recovery names the primary",
            "was a replica of 127.0.0.1" in old.tool("recover", "--force-single").stdout)
     for node in (restored, old):

@@ -119,7 +119,9 @@ def finish(cluster):
 
 
 def abort(cluster):
-    cluster.tool("import", "--abort")
+    said = cluster.tool("import", "--abort").stdout
+    expect("the abort says that settings stay: " + said, "cluster apply" in said
+           or "No import is open" in said)
     expect("the cluster has no functions", not cluster.root.leader().retry("FUNCTION", "LIST"))
     for name, group in cluster.groups.items():
         expect("it accepts writes", group.leader().retry("DEL", cluster.key_of(name)) == 0)

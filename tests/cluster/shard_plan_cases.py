@@ -40,7 +40,8 @@ def case_a_cancelled_plan_fails_its_wait(stage):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(refuses, root, "have not moved as planned", "drain", "b", "--wait")
         wait_for("the plan is stored", lambda: "b" not in cluster.map().wanted)
-        root.tool("cancel")
+        said = root.tool("cancel").stdout
+        expect("the weight is named: " + said, "'b' keeps the weight 0" in said)
         waiting.result()
 
 

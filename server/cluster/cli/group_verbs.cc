@@ -102,6 +102,20 @@ void PrintChanges(const ClusterCommand& command, const std::string& changes) {
   if (command.dry_run) PrintLines("This was a dry run, and nothing was changed.");
 }
 
+// The moves are cancelled whether or not the newest map can be fetched.
+void PrintUnfinishedDrains(RemoteGroups& groups) {
+  static_cast<void>(groups.RenewMap());
+  const std::optional<commands::SlotMap>& map = groups.map();
+  if (!map) return;
+  for (const commands::MapGroup& group : map->groups) {
+    if (group.weight != 0 || map->ShardsOf(group.name).none()) continue;
+    PrintLines(fmt::format(
+        "The group '{0}' keeps the weight 0, so the next rebalance drains it again. To prevent\n"
+        "that, run 'holdfast-server cluster rebalance --weight {0}=1'.",
+        group.name));
+  }
+}
+
 Result<RemoteLeader> FindReplacement(const ClusterCommand& command, RemoteGroups& groups) {
   Result<RemoteLeader> leader = groups.FindLeader(command.group);
   if (leader || groups.contact_group() == command.group) return leader;
@@ -144,6 +158,7 @@ void PrintWhetherClosed(const RemoteGroups& groups) {
 Status RunPlacementVerb(const ClusterCommand& command, const config::Config& config) {
   RemoteGroups groups = HF_TRY(ReachShardedCluster(command, config));
   PrintChanges(command, HF_TRY(groups.AskRoot(PlacementRequest(command), kStepPatience)));
+  if (command.verb == Verb::kCancel) PrintUnfinishedDrains(groups);
   if (command.dry_run) return {};
   if (command.waits_for_moves) return AwaitPlacement(command, groups);
   if (command.verb != Verb::kCancel)

@@ -31,6 +31,7 @@
 #include "server/cluster/log/log_salvage.h"
 #include "server/cluster/log/vote_file.h"
 #include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/checkpoint/settings_file.h"
 #include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/checkpoint/type_files.h"
 
@@ -483,6 +484,16 @@ Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& conf
   }
   if (!newest) return WithReplaceAdvice(std::move(newest).error());
   return *newest ? IndexOfCut((*newest)->metadata.cut_frame) : 0;
+}
+
+Result<uint32_t> ReadLevelOfSnapshot(const StoreParts& parts) {
+  FileSystem& files = *parts.file_system;
+  const aof::Manifest manifest = HF_TRY(aof::ReadManifest(files, ManifestPath(*parts.config)));
+  const auto newest = HF_TRY(ReadNewestCheckpoint(files, *parts.config, manifest));
+  if (!newest || !snapshot::HasSharedSettings(newest->metadata)) return commands::kFirstLevel;
+  const std::string record =
+      HF_TRY(snapshot::ReadSharedSettings(files, newest->path, newest->metadata));
+  return HF_TRY(ParseSettings(record)).mark.level;
 }
 
 RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts) {

@@ -37,6 +37,9 @@ Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& conf
 Result<std::optional<NodeIdentity>> ReadNodeIdentity(const StoreParts& parts);
 Result<uint64_t> ReadSnapshotIndex(const StoreParts& parts);
 
+// Returns the level of the cluster as of the newest checkpoint.
+Result<uint32_t> ReadLevelOfSnapshot(const StoreParts& parts);
+
 // The options with which the directory's log is opened while the node does not run.
 RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts);
 // Returns true if the directory has a log, a checkpoint or an RDB file that a store would load.

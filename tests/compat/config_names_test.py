@@ -21,6 +21,7 @@ OURS_ALONE = {
     # Holdfast's own.
     "aof-ring-size", "cold-collection-limit", "cold-compression", "cold-read-threads",
     "cold-scrub-rate", "eviction-action", "import", "import-when-empty",
+    "aof-load-corrupt-tail-max-size", "skip-unsupported-types",
     "max-disk", "max-disk-policy", "max-replay-time", "compaction-rate-limit", "snapshot-keep",
     "history-keep",
     "bf-error-rate", "bf-expansion-factor", "bf-initial-size", "repl-module-types",

@@ -21,7 +21,7 @@ inline constexpr std::string_view kAbsentCommands[] = {
     "sentinel"};
 
 // These are subcommands of Valkey 9 whose commands this store has.
-inline constexpr std::string_view kAbsentSubcommands[] = {"client|capa", "client|import-source"};
+inline constexpr std::string_view kAbsentSubcommands[] = {"client|import-source"};
 
 // These ACL categories have only commands that this store lacks.
 inline constexpr std::string_view kAbsentCategories[] = {

@@ -199,7 +199,7 @@ Status DataDirectory::Lock(std::chrono::milliseconds timeout) {
     lock = files.Lock(path);
   }
   lock_ = HF_TRY(std::move(lock));
-  lock_identity_ = FileIdentity::Of(path);
+  lock_file_.Hold(path);
   Status installed = private_folder_.InstallKeptData();
   if (!installed) lock_.reset();
   return installed;
@@ -212,9 +212,7 @@ Status DataDirectory::CheckOwnership() const {
   if (catalog_ == nullptr || HF_TRY(catalog_->CheckStoredManifest())) return {};
   const std::string directory = core_.config().StoreDirectory();
   const std::string lock = aof::JoinPath(directory, kLockName);
-  if (lock_identity_ ? FileIdentity::Of(lock) == lock_identity_
-                     : core_.file_system().Exists(lock).value_or(false))
-    return {};
+  if (lock_file_.IsAt(lock).value_or(core_.file_system().Exists(lock).value_or(false))) return {};
   return MakeError(ErrorCode::kIoError,
                    fmt::format("{} has been moved, removed or replaced, so the next start will not "
                                "find the data: move the directory back, or copy the keys away with "
@@ -225,6 +223,7 @@ Status DataDirectory::CheckOwnership() const {
 void DataDirectory::Unlock() {
   reserve_->Close();
   private_folder_.Close();
+  lock_file_.Release();
   lock_.reset();
 }
 

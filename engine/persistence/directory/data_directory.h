@@ -13,7 +13,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/persistence/directory/file_identity.h"
+#include "engine/persistence/directory/held_file.h"
 #include "engine/persistence/directory/private_folder.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
@@ -149,7 +149,7 @@ class DataDirectory {
   std::optional<snapshot::RecoveryPoint> recovery_point_;
   // The order matters: the writer uses the catalog, and the lock is released last.
   std::unique_ptr<FileLock> lock_;
-  std::optional<FileIdentity> lock_identity_;
+  HeldFile lock_file_;
   const std::shared_ptr<aof::ReserveFile> reserve_;  // The tier shares it.
   const std::unique_ptr<FileSystem> borrowing_files_;
   std::unique_ptr<aof::LogLocation> location_;

@@ -47,8 +47,8 @@ LogCatalog::LogCatalog(FileSystem& file_system, std::string manifest_path,
       manifest_path_(std::move(manifest_path)),
       append_filename_(std::move(append_filename)),
       manifest_(std::move(manifest)),
-      written_(written),
-      directory_identity_(FileIdentity::Of(aof::DirectoryOf(manifest_path_))) {
+      written_(written) {
+  directory_.Hold(aof::DirectoryOf(manifest_path_));
   if (written_) maybe_stored_ = {WithoutRetainedFiles(manifest_)};
   // A new base must not get the name of a retained one.
   for (const aof::LogFileEntry& file : aof::FilesOfPeriods(manifest_.retained)) {
@@ -88,17 +88,17 @@ Result<bool> LogCatalog::CheckStoredManifestLocked() const {
       found ? maybe_stored_.empty() ||
                   std::ranges::count(maybe_stored_, WithoutRetainedFiles(*found)) > 0
             : found.error().code != ErrorCode::kUnsupported;
-  if (is_known && FileIdentity::Of(directory) == directory_identity_) return true;
+  if (is_known && directory_.IsAt(directory).value_or(true)) return true;
   return MakeError(
       ErrorCode::kIoError,
-      fmt::format("{} has been replaced with other data, which this store does not "
-                  "overwrite: restart it to load that data, or move its own files back",
+      fmt::format("{} has been replaced with other data, which this store does not overwrite: move "
+                  "its own files back, or run SHUTDOWN NOSAVE and start again to load that data",
                   directory));
 }
 
 Status LogCatalog::Store(const aof::Manifest& manifest) {
   const bool exists = HF_TRY(CheckStoredManifestLocked());
-  if (!exists) directory_identity_ = FileIdentity::Of(aof::DirectoryOf(manifest_path_));
+  if (!exists) directory_.Hold(aof::DirectoryOf(manifest_path_));
   Status written = aof::WriteManifest(file_system_, manifest_path_, manifest);
   if (written) {
     maybe_stored_ = {WithoutRetainedFiles(manifest)};

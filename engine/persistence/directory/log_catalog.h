@@ -18,7 +18,7 @@
 
 #include "aof/format/manifest.h"
 #include "aof/write/segment_catalog.h"
-#include "engine/persistence/directory/file_identity.h"
+#include "engine/persistence/directory/held_file.h"
 #include "holdfast/file_system.h"
 
 namespace holdfast {
@@ -131,7 +131,7 @@ class LogCatalog final : public aof::SegmentCatalog {
   // The disk has one of these, apart from its retained files. There are two after a failed write,
   // and none until a manifest of another data set has been replaced.
   std::vector<aof::Manifest> maybe_stored_;
-  std::optional<FileIdentity> directory_identity_;
+  HeldFile directory_;
   bool has_unlogged_change_ = false;
   std::atomic<bool> lists_checkpoint_{true};
   std::optional<aof::CheckpointEntry> unlisted_;

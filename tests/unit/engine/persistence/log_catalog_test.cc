@@ -171,6 +171,9 @@ TEST_F(LogCatalogTest, ASwitchEndsWithholding) {
   EXPECT_EQ(catalog_->NextName(), "a.6.incr.aof");
 }
 
+// The catalog opens the stored manifest, in order to check it, before it writes the new one.
+uint64_t FirstCallOfWrite(uint32_t calls) { return calls == sim::kOpen ? 2 : 1; }
+
 TEST_F(LogCatalogTest, AFailedSwitchRemovesNothing) {
   Switch(1);
   uint64_t failures = 0;
@@ -179,7 +182,7 @@ TEST_F(LogCatalogTest, AFailedSwitchRemovesNothing) {
     const std::string first = List();
     const aof::Manifest before = OnDisk();
     const std::string name = catalog_->NextCheckpointName();
-    disk_.FailAt({.calls = calls, .nth = 1});
+    disk_.FailAt({.calls = calls, .nth = FirstCallOfWrite(calls)});
     const auto failed = catalog_->SwitchToCheckpoint(name, 9, first, 1);
     disk_.ClearFaults();
     ASSERT_FALSE(failed);
@@ -206,10 +209,10 @@ TEST_F(LogCatalogTest, NewFilesAreRemovedOnlyIfTheManifestCannotNameThem) {
     const std::string checkpoint = catalog_->NextCheckpointName();
     const std::vector<std::string> paths = {"d/" + base, "d/" + checkpoint + "/000001.sst"};
     for (const std::string& path : paths) disk_.SetContents(path, "data");
-    disk_.FailAt({.calls = calls, .nth = 1, .code = ErrorCode::kNoSpace});
+    disk_.FailAt({.calls = calls, .nth = FirstCallOfWrite(calls), .code = ErrorCode::kNoSpace});
     EXPECT_FALSE(catalog_->ReplaceBase(base, 9, first));
     disk_.ClearFaults();
-    disk_.FailAt({.calls = calls, .nth = 1, .code = ErrorCode::kNoSpace});
+    disk_.FailAt({.calls = calls, .nth = FirstCallOfWrite(calls), .code = ErrorCode::kNoSpace});
     EXPECT_FALSE(catalog_->SwitchToCheckpoint(checkpoint, 9, first, 1));
     disk_.ClearFaults();
     const bool may_be_named = calls == sim::kSyncDirectory;

@@ -173,6 +173,15 @@ class Checker {
           "warning: {}; the requested time stands for the position {}, and --history lists others",
           plan.clock_step->Text(), plan.point.position.Text()));
     }
+    const std::string cut = plan.stop && !options_.frame
+                                ? FindCutAtStop(fs_, *plan.stop, reader.verdict()).value_or("")
+                                : "";
+    if (!cut.empty()) {
+      console_.PrintError(fmt::format(
+          "warning: the log was once cut at this point, so writes that are earlier than the "
+          "requested time may be missing; the removed bytes are in {}",
+          Printable(cut)));
+    }
     if (plan.point.precedes_damage && Damaged(reader)) {
       PrintRemark(console_, options_,
                   "the last state before the damage is " + plan.point.position.Text());

@@ -26,6 +26,7 @@ void HistoryCheck::NoteDamage(size_t period, std::string text) {
 
 Status HistoryCheck::Read(const LogTarget& target) {
   const LogLocation& location = target.location;
+  HF_CHECK(damage_.empty() && !location.stored_manifest);
   if (location.manifest.retained.empty()) return {};
   HistoryScan scan(fs_, console_, tools_, target);
   // If no start can be used, the check of the data set reports that.

@@ -11,33 +11,53 @@
 #include "aof/check/history_scan.h"
 #include "aof/read/log_history.h"
 #include "holdfast/check.h"
+#include "holdfast/number.h"
 
 namespace holdfast::aof {
 namespace {
 
-// The writes of a time follow the last start before the first one that is later. The clock may also
-// have shown that time earlier, before it was set back. A long history is not read for that, unless
-// the beginning of one of its files has a later time.
+// Returns whether the frames of a file have times that rise from `last_ms` to at most `until_ms`,
+// and advances `last_ms`. It reads only the headers, and returns false in any doubt.
+bool HasOnlyEarlierFrames(FileSystem& fs, const LogSource& source, UnixMs until_ms,
+                          UnixMs& last_ms) {
+  constexpr size_t kPageBytes = 4096;
+  constexpr size_t kMostReadBytes = size_t{256} << 10;
+  const auto file = fs.Open(source.path, {});
+  if (!file || !source.id || source.base) return false;
+  const uint64_t size = (*file)->Size().value_or(0);
+  std::string piece;
+  uint64_t piece_begin = 0;
+  uint64_t frame_bytes = kPageBytes;
+  for (uint64_t offset = kFileHeaderBytes; offset < size; offset += frame_bytes) {
+    if (std::min(offset + kMaxAnnotationBytes, size) > piece_begin + piece.size()) {
+      piece.resize(frame_bytes < kPageBytes ? kMostReadBytes : kMaxAnnotationBytes);
+      piece.resize((*file)->ReadAt(offset, piece).value_or(0));
+      piece_begin = offset;
+    }
+    const auto frame =
+        ParseFrameHeader(std::string_view(piece).substr(offset - piece_begin), *source.id);
+    if (!frame || frame->header.bytes > size || frame->header.unix_ms > until_ms ||
+        frame->header.unix_ms < std::exchange(last_ms, frame->header.unix_ms))
+      return false;
+    frame_bytes = frame->line_bytes + frame->header.bytes;
+  }
+  return true;
+}
+
+// A segment cannot have the requested time if it ends before that, and its clock never went back.
 size_t FirstSegmentToRead(FileSystem& fs, const std::vector<HistorySegment>& segments,
                           const HistoryRequest& request) {
-  constexpr uint64_t kMostEarlierBytes = uint64_t{16} << 20;
   if (request.frame) return 0;
-  std::vector<uint64_t> earlier_bytes;
-  bool is_early = segments.front().start.unix_ms <= request.unix_ms;
-  for (size_t i = 0; is_early && i + 1 < segments.size(); ++i) {
-    is_early = segments[i + 1].start.unix_ms <= request.unix_ms;
-    uint64_t bytes = 0;
-    for (const LogSource& source : segments[i].sources) {
-      const LogFileFacts facts = ReadLogFileFacts(fs, source.path).value_or(LogFileFacts());
-      is_early = is_early && facts.first_frame_ms <= request.unix_ms;
-      bytes += facts.bytes;
-    }
-    if (is_early) earlier_bytes.push_back(bytes);
-  }
-  size_t first = earlier_bytes.size();
-  for (uint64_t bytes = 0; first > 0; --first) {
-    bytes += earlier_bytes[first - 1];
-    if (bytes > kMostEarlierBytes) break;
+  UnixMs last_ms = 0;
+  const auto is_earlier = [&](const LogSource& source) {
+    return HasOnlyEarlierFrames(fs, source, request.unix_ms, last_ms);
+  };
+  size_t first = 0;
+  for (; first + 1 < segments.size(); ++first) {
+    const UnixMs end_ms = segments[first + 1].start.unix_ms;
+    if (std::max(segments[first].start.unix_ms, end_ms) > request.unix_ms ||
+        !std::ranges::all_of(segments[first].sources, is_earlier) || end_ms < last_ms)
+      break;
   }
   return first;
 }
@@ -50,6 +70,7 @@ std::unexpected<Error> TooEarly(std::string_view what) {
 // Returns an error unless the oldest start stands for earlier times too, as an empty store does.
 Status RefuseEarlyTime(FileSystem& fs, const CheckTools& tools, const HistoryScan& scan,
                        const LogLocation& location, UnixMs until_ms, UnixMs start_ms) {
+  HF_CHECK(!scan.segments().empty());
   const HistorySegment& oldest = scan.segments().front();
   if (start_ms == 0) return {};
   if (oldest.period) {
@@ -57,6 +78,7 @@ Status RefuseEarlyTime(FileSystem& fs, const CheckTools& tools, const HistorySca
                                 start_ms / 1000));
   }
   if (!oldest.checkpoint) {
+    HF_CHECK(!location.sources.empty());
     const LogSource& first = location.sources.front();
     const bool is_empty = !first.base && HF_TRY(TimeOfFirstFrame(fs, first.path)) != 0;
     return is_empty ? Status() : TooEarly("the base file");
@@ -121,8 +143,25 @@ Result<RestorePlan> PlanRestore(FileSystem& fs, CheckConsole& console, const Che
   RestorePlan plan{*point, segment.checkpoint, PlaceAfter(*point, segments), std::nullopt};
   if (!request.frame && !timeline.clock_steps().empty())
     plan.clock_step = timeline.clock_steps().back();
+  HF_CHECK(plan.stop || !point->next_write);
   if (segment.period) HF_TRY_STATUS(BeginAtPeriod(fs, *segment.period, target.location));
   return plan;
+}
+
+// The name of a side file is that of the log, followed by its kind and the offset of the cut.
+Result<std::string> FindCutAtStop(FileSystem& fs, const LogPlace& stop, const LogVerdict& verdict) {
+  const std::string directory = DirectoryOf(stop.path);
+  const std::string log = stop.path.substr(stop.path.rfind('/') + 1);
+  const uint64_t end = verdict.file == stop.path ? verdict.offset : UINT64_MAX;
+  for (const std::string& name : HF_TRY(fs.List(directory))) {
+    if (!name.starts_with(log + ".torn-") && !name.starts_with(log + ".cut-")) continue;
+    const size_t first = name.find('-', log.size()) + 1;
+    const int64_t offset =
+        ParseInteger(name.substr(first, name.find('-', first) - first)).value_or(-1);
+    if (std::cmp_greater_equal(offset, stop.offset) && std::cmp_less_equal(offset, end))
+      return JoinPath(directory, name);
+  }
+  return "";
 }
 
 Status CheckPlanIsMet(const RestorePlan& plan, const LogReader& reader) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "aof/check/checker.h"
 #include "aof/check/log_target.h"
@@ -25,6 +26,10 @@ struct RestorePlan {
 // and kInvalidArgument if the time is before the history.
 Result<RestorePlan> PlanRestore(FileSystem& fs, CheckConsole& console, const CheckTools& tools,
                                 const HistoryRequest& request, LogTarget& target);
+
+// Returns the path of a side file with bytes that a start or a repair has cut off where a restore
+// ends, or an empty text. `verdict` is that of the restore's reader.
+Result<std::string> FindCutAtStop(FileSystem& fs, const LogPlace& stop, const LogVerdict& verdict);
 
 // Returns kCorruption if the log has ended without the writes that the plan has found.
 Status CheckPlanIsMet(const RestorePlan& plan, const LogReader& reader);

@@ -111,6 +111,7 @@ Status HistoryScan::Open() {
 
 Status HistoryScan::AddPeriod(size_t period) {
   const LogLocation& location = target_.location;
+  HF_CHECK(location.has_manifest && period < location.manifest.retained.size());
   const HistoryPeriod& retained = location.manifest.retained[period];
   HistorySegment segment{.start = {}, .period = period, .last_period = period};
   segment.sources = SourcesOfEntries(location.directory, retained.logs);
@@ -162,6 +163,7 @@ Status HistoryScan::AddFilesWithoutCheckpoint() {
 
 Status HistoryScan::ReadStartOfCheckpoint(HistorySegment& segment) {
   const LogLocation& location = target_.location;
+  HF_CHECK(segment.checkpoint && location.has_manifest);
   const auto source = checkpoints_.OpenListed(location, *segment.checkpoint);
   if (source) {
     segment.start = {(*source)->cut_ms(), (*source)->cut_frame()};
@@ -221,6 +223,7 @@ Result<std::string> HistoryScan::Verify(size_t segment) {
 
 Result<std::optional<HistoryScan::Gap>> HistoryScan::ReadSegment(size_t segment, Timeline& timeline,
                                                                  const TakeGroup& take) {
+  HF_CHECK(segment < segments_.size());
   const HistorySegment& files = segments_[segment];
   PinnedFiles pinned(fs_);
   if (segment + 1 == segments_.size()) HF_TRY_STATUS(pinned.PinLog(files.sources));

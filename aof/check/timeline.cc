@@ -61,13 +61,15 @@ bool Timeline::IsRequested(UnixMs next_ms) const {
 }
 
 void Timeline::AddCandidate(const Candidate& candidate) {
+  HF_CHECK(request_.has_value() && candidate.point.start <= start_);
   if (candidates_.size() == kMostCandidatePoints) candidates_.erase(candidates_.begin());
   candidates_.push_back(candidate);
 }
 
 void Timeline::Begin(size_t start, HistoryPosition position) {
   HF_CHECK(!is_in_stretch_);
-  if (open_gap_ && request_->unix_ms < position.unix_ms) AddCandidate(*open_gap_);
+  HF_CHECK(stretches_.empty() || start > start_);
+  if (open_gap_ && request_ && request_->unix_ms < position.unix_ms) AddCandidate(*open_gap_);
   open_gap_.reset();
   NoteTime(position.unix_ms, 0);
   is_in_stretch_ = true;
@@ -90,6 +92,7 @@ void Timeline::Add(const LogBatch& batch, const LogGroup& group) {
   const LogFrame& frame = batch.frames[group.frame];
   const bool is_plain = frame.number == 0;
   if (!is_plain && frame.number == point_.last_frame) return;
+  HF_DCHECK(is_plain || frame.offset < group.offset);
   const LoggedWrite write{frame.number, batch.source, is_plain ? group.offset : frame.offset};
   // The commands of Redis can be told apart only by the second, and may have no time at all.
   if (frame.unix_ms > 0 && (!is_plain || frame.unix_ms != point_.position.unix_ms)) {
@@ -133,6 +136,7 @@ std::string Timeline::TextBefore(const HistoryPosition& before, UnixMs unix_ms,
 }
 
 Error Timeline::GapError(size_t stretch) const {
+  HF_CHECK(stretch + 1 < stretches_.size() && !stretches_[stretch].damage.empty());
   return {ErrorCode::kCorruption,
           fmt::format("the requested time lies in a gap of the history ({}); nothing was changed: "
                       "use {} for the last state before the gap, or {} for the first after it",

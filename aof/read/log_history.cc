@@ -15,6 +15,7 @@ Result<LogFileFacts> ReadLogFileFacts(FileSystem& fs, const std::string& path) {
   head.resize(HF_TRY(file->ReadAt(0, head)));
   std::string_view rest = head;
   if (const auto header = ParseFileHeader(rest)) {
+    facts.is_framed = true;
     rest.remove_prefix(header->line_bytes);
     while (const auto frame = ParseFrameHeader(rest, header->header.file_id)) {
       if (facts.first_frame_ms == 0) facts.first_frame_ms = frame->header.unix_ms;

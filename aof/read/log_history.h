@@ -19,6 +19,7 @@ struct LogFileFacts {
   // not begin with a frame, for example because Redis wrote it.
   UnixMs first_frame_ms = 0;
   bool has_writes = false;
+  bool is_framed = false;  // It begins with the header line of Holdfast.
 };
 
 Result<LogFileFacts> ReadLogFileFacts(FileSystem& fs, const std::string& path);

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 #include <utility>
 
@@ -75,10 +76,13 @@ bool HasDamagedEnd(const LogReader& reader) {
 // listed file of a writer therefore belongs to a log whose manifest was replaced.
 Result<bool> IsOfReplacedLog(FileSystem& fs, const std::vector<LogSource>& before,
                              const std::string& path) {
-  if (!before.empty() && !before.back().base && (before.back().id || !before.back().listed))
-    return false;
+  const auto unlisted = std::ranges::find(before, false, &LogSource::listed);
+  if (unlisted != before.begin() && !std::prev(unlisted)->base) {
+    const LogSource& last = *std::prev(unlisted);
+    if (last.id || ReadLogFileFacts(fs, last.path).value_or(LogFileFacts()).is_framed) return false;
+  }
   const Result<LogFileFacts> facts = ReadLogFileFacts(fs, path);
-  if (facts) return facts->has_writes && facts->first_frame_ms != 0;
+  if (facts) return facts->is_framed && facts->has_writes;
   if (facts.error().code == ErrorCode::kNotFound) return false;
   return std::unexpected(facts.error());
 }

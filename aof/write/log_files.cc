@@ -220,7 +220,8 @@ Result<bool> LogFiles::RecordSync() {
       newest_.size == kFileHeaderBytes || newest_.frame == closed_frame_ ||
       newest_.segment->sealed() || FilledAhead() < kRoomBytes)
     return false;
-  HF_CHECK(newest_.frame == synced_frame_);
+  HF_CHECK(newest_.frame == synced_frame_ && written() == synced());
+  HF_CHECK(next_frame_ == synced_frame_ + 1);
   closed_frame_ = next_frame_;
   HF_TRY_STATUS(WriteFrame(written()));
   return true;

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from harness.cases import cases_in, run_suite
@@ -66,6 +67,7 @@ def case_idle_server_records_its_sync_once(binary, folder):
 def case_damage_after_an_idle_crash(binary, folder):
     with ServerProcess(binary, [], folder) as server:
         kill_and_damage(server)
+        killed_at = "%.3f" % time.time()
         expect("it is no torn end", "had been synced" in refusal_of(server))
         server.flags = [LIMIT, "1000"]
         expect("a longer end is refused", "does not apply" in refusal_of(server))
@@ -77,6 +79,9 @@ def case_damage_after_an_idle_crash(binary, folder):
         server.kill()
         server.flags = []
         expect("the log goes on", keys_of(server.start()) == {"first", "later"})
+        run = subprocess.run([aof_check(), "--at", killed_at, "--restore", folder + "/restored",
+                              folder], capture_output=True, text=True, check=True)
+        expect("a restore of the lost time names the cut", kept.name in run.stderr)
 
 
 def case_only_the_last_file_is_cut(binary, folder):
@@ -117,8 +122,11 @@ def case_new_manifest_beside_the_old_log(binary, folder):
     with ServerProcess(binary, DROP) as other:
         add_keys(other, "restored")
         call(other, "BACKUP", "TO", folder + "/backup")
-    for is_of_script in (True, False):
-        with ServerProcess(binary, [], tempfile.mkdtemp(dir=folder)) as server:
+    for is_of_script, saves_first in ((True, False), (False, False), (True, True)):
+        with ServerProcess(binary, ["--history-keep", "3600 always"],
+                           tempfile.mkdtemp(dir=folder)) as server:
+            if saves_first:  # The first file then has no writes.
+                call(server, "SAVE")
             add_keys(server, "old")
             server.kill()
             logs = first_log(server).parent

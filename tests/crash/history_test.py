@@ -8,16 +8,19 @@ The cases with a small volume mount a file system, so without root they are skip
 import contextlib
 import glob
 import os
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import encode
 from harness.server_process import REDIS_SERVER, ServerProcess, aof_check
+from harness.shifted_clock import ShiftedClock
 from harness.skips import skip
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume
 
@@ -27,9 +30,9 @@ SECRET = b"a secret that is written only once"
 
 
 class Store(ServerProcess):
-    def __init__(self, binary, folder, *flags, data=None):
+    def __init__(self, binary, folder, *flags, data=None, wrapper=()):
         super().__init__(binary, ["--enable-debug-command", "yes", "--save", "", *flags],
-                         folder=data or tempfile.mkdtemp(dir=folder), start=False)
+                         folder=data or tempfile.mkdtemp(dir=folder), wrapper=wrapper, start=False)
         self.log_path = os.path.join(folder, "server-output.txt")
         self.scratch = folder
         self.start()
@@ -89,7 +92,7 @@ def check(*arguments, status=0):
                          check=False, timeout=PATIENCE_S)
     expect("aof-check %s exits with %d: %s" % (arguments, run.returncode, run.stdout + run.stderr),
            run.returncode == status)
-    return run.stdout
+    return run.stdout + run.stderr
 
 
 def case_undo_flushall(binary, folder):
@@ -225,6 +228,21 @@ def case_a_time_without_later_writes(binary, folder):
             store.must("BACKUP", "TO", tempfile.mkdtemp(dir=folder))
             store.must("FLUSHALL")
             store.expect_export(mark)
+
+
+def case_clock_went_back_in_an_earlier_period(binary, folder):
+    clock = ShiftedClock(Path(folder))
+    with Store(binary, folder, "--history-keep", "86400 always", wrapper=clock.wrapper) as store:
+        store.write("key", 100)
+        when, digest = store.mark()
+        store.must("FLUSHALL")
+        clock.jump(-600)
+        for _ in range(2):
+            store.write("later", 100)
+            store.save_by_itself()
+        positions = re.findall(r"[\d.]+@\d+", check("--at", when, "--restore", folder + "/restored",
+                                                    store.folder, status=2))
+        store.expect_export((positions[0], digest))
 
 
 def case_backup_job_of_redis(binary, folder):

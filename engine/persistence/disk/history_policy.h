@@ -20,7 +20,6 @@ struct MeasuredPeriod {
   uint64_t start_bytes = 0;  // This leaves out the tables that anything newer has too.
   uint64_t log_bytes = 0;
   size_t log_files = 0;
-  bool has_writes = false;
   bool lacks_start = false;
   bool has_gap = false;  // Its log does not lead to the next period.
 };

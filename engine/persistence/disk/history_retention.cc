@@ -112,8 +112,7 @@ Result<HistoryRetention::FileFacts> HistoryRetention::ReadFacts(
   // The files of Redis have no time, but they are older than this process.
   const aof::LogFileFacts facts = HF_TRY(aof::ReadLogFileFacts(files, path));
   return FileFacts{.time_ms = facts.first_frame_ms != 0 ? facts.first_frame_ms : opened_ms_,
-                   .bytes = facts.bytes,
-                   .has_writes = facts.has_writes};
+                   .bytes = facts.bytes};
 }
 
 // A file that cannot be read for the moment counts as new, and is read again the next time.
@@ -175,7 +174,6 @@ std::vector<MeasuredPeriod> HistoryRetention::MeasurePeriods(
     for (const aof::LogFileEntry& log : retained.logs) {
       const FileFacts facts = FactsOf(log);
       period.log_bytes += facts.bytes;
-      period.has_writes = period.has_writes || facts.has_writes;
       period.has_gap = period.has_gap || facts.is_missing;
     }
     if (!periods.empty()) periods.back().end_ms = period.begin_ms;
@@ -203,7 +201,6 @@ std::vector<MeasuredPeriod> HistoryRetention::MeasureNodePeriods(
                   .end_ms = end.time_ms,
                   .start_bytes = checkpoint_bytes.empty() ? 0 : checkpoint_bytes[i],
                   .log_bytes = log_bytes.value_or(0),
-                  .has_writes = !start.cut_frame || start.cut_frame != end.cut_frame,
                   .lacks_start = start.is_missing,
                   .has_gap = !log_bytes};
     if (start.cut_frame) end = start;

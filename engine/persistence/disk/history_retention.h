@@ -53,7 +53,6 @@ class HistoryRetention {
   struct FileFacts {
     UnixMs time_ms = 0;
     uint64_t bytes = 0;  // It is 0 for a checkpoint.
-    bool has_writes = true;
     bool is_missing = false;
     std::optional<uint64_t> cut_frame = std::nullopt;  // Only a readable checkpoint has it.
   };

@@ -662,8 +662,9 @@ TEST(NodeDirectory, RecoveryForgetsThePrimaryButNotThatDataIsIncomplete) {
     EXPECT_EQ(position.id, "");
     EXPECT_EQ(position.incomplete, note == kPartialNote);
     if (!position.incomplete) continue;
-    EXPECT_THAT(ExportOf(site, "4000000002", aof::kCheckFailed), HasSubstr("is incomplete"));
-    EXPECT_EQ(ExportOf(site, "4000000001"), "SET b 1 ");
+    // The recovery has logged today's time after these entries, so a time alone is ambiguous.
+    EXPECT_THAT(ExportOf(site, "4000000002.000@4", aof::kCheckFailed), HasSubstr("is incomplete"));
+    EXPECT_EQ(ExportOf(site, "4000000001.000@3"), "SET b 1 ");
   }
 }
 

@@ -21,8 +21,7 @@ void SimulateHistory(uint64_t allowed_bytes, const Check& check) {
     periods.push_back({.begin_ms = limits.now_ms - kPauseMs,
                        .end_ms = limits.now_ms,
                        .start_bytes = 10,
-                       .log_bytes = 10,
-                       .has_writes = true});
+                       .log_bytes = 10});
     while (const auto step = NextHistoryStep(periods, limits)) {
       const auto period = periods.begin() + static_cast<std::ptrdiff_t>(step->period);
       const bool merges = step->kind == HistoryStep::Kind::kMerge;

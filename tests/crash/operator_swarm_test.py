@@ -32,6 +32,7 @@ need --repeat. The parts are in the folder operator_swarm:
   servers, sentinels               the processes
   load, ledger                     the clients; their writes, and the comparison with the data
   backups, earlier_times           make backups and point-in-time restores, and check them
+  history_faults                   steps of the clock, damaged histories and replaced directories
 """
 
 import argparse
@@ -64,6 +65,7 @@ OPERATIONS = {name: {operation.__name__ for operation in topology.OPERATIONS}
 KINDS = {
     "lost": "the data lacks a write that must survive",
     "backup": "a backup does not open, or lacks a write from before it began",
+    "history": "damage to the history is missed, or a server writes to other data",
     "counter": "WATCH transactions have lost an update",
     "wrong-value": "a key has a value that no client wrote",
     "repeated": "a write was applied twice",
@@ -203,6 +205,8 @@ def summarize(counts, found, seconds):
           % (counts["seeds"], counts["sentinel"], counts["cluster"], seconds,
              sum(os.times()[:4]) / counts["seeds"], counts["writes"], counts["failovers"],
              counts["interrupted synchronizations"], counts["backups"], counts["refused backups"]))
+    print("restores: " + ", ".join("%d %s" % (counts[name], name) for name in (
+        "steps of the clock", "damaged histories", "replaced directories", "refused restores")))
     print("operations: " + ", ".join("%s %d" % (name, counts[name]) for name in sorted(
         set().union(*OPERATIONS.values())) if counts[name]))
     ignored = collections.defaultdict(list)

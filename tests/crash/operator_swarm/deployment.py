@@ -6,14 +6,17 @@ import os
 import random
 import shutil
 import time
+from pathlib import Path
 
 from harness.checks import PATIENCE_S, Failed
 from harness.nodes import CRASH_REPORT, is_error, wait_for
 from harness.resp import parse
+from harness.shifted_clock import ShiftedClock
 from harness.small_volume import Neighbour, Volume
 from operator_swarm.backups import Backups
 from operator_swarm.ledger import Kind, Ledger, State, first_error
 from operator_swarm.load import Load
+from operator_swarm.servers import Server
 from swarm.finding import Finding
 
 VOLUME_MEGABYTES = 96
@@ -60,10 +63,13 @@ class Deployment:
         self.load = Load(self.ledger, seed, self.find_server, self.REPLICAS)
         self.backups = Backups(self)
         self.plan = []
+        self.clock = None  # The Holdfast servers share it if the seed restores an earlier time.
         self._started = self.operation_began = time.monotonic()
 
     def run(self):
         self.draw_plan()
+        if any(step.__name__ == "restore_earlier_time" for step, _ in self.plan):
+            self.clock = ShiftedClock(Path(self.folder))
         self.begin()
         self.load.start()
         for operation, seed in self.plan:
@@ -115,6 +121,8 @@ class Deployment:
         return self.volumes[-1]
 
     def adopt(self, process):
+        if self.clock and isinstance(process, Server) and process.is_holdfast:
+            process.wrapper = self.clock.wrapper
         self.processes.append(process)
         return process
 

@@ -1,31 +1,37 @@
 """Restores a random earlier time beside a running server or node, and checks the result."""
 
+import collections
 import os
-import subprocess
+import re
 import tempfile
 import time
 
-from harness.checks import PATIENCE_S
-from harness.server_process import aof_check
+from operator_swarm import history_faults
 from operator_swarm.ledger import State, numbers_in
 from operator_swarm.servers import Member
 from swarm.finding import Finding, short
 
 CLOCK_MARGIN_S = 0.02
 OUTPUTS = (("--restore",), ("--restore",), ("--match", "*", "--export"), ("--export-rdb",))
+POSITION = re.compile(r"\d+\.\d{3}@\d+")
+
+# All servers had the writes `required` at that time, and the write `first_later` began after it.
+Mark = collections.namedtuple("Mark", "time required first_later")
 
 
 def mark_time(deployment):
-    """Returns the present time, the writes that all servers had by then, and the number of the
-    first write that began later."""
     deployment.await_writes()
     with deployment.load.held():
         required = deployment.ledger.at_least(State.ACKNOWLEDGED)
         deployment.check_convergence()
     time.sleep(CLOCK_MARGIN_S)
-    now = time.time()
+    now = deployment.clock.now()
     time.sleep(CLOCK_MARGIN_S)
-    return "%.3f" % now, required, len(deployment.ledger.writes)
+    return Mark("%.3f" % now, required, len(deployment.ledger.writes))
+
+
+def has_short_history(server):
+    return server.disk or server.parameters.get("cluster-log-retention") == 0
 
 
 def restore_earlier_time(deployment, rng):
@@ -36,29 +42,63 @@ def restore_earlier_time(deployment, rng):
         deployment.note("no server has a log")
         return
     server, marks = rng.choice(candidates), []
+    faults = ["none"] if isinstance(server, Member) else ["none", "damage", "directory"]
+    # Once a step of the clock has left the history, nothing shows that a time was there before it.
+    fault = rng.choice(faults if has_short_history(server) else faults + ["clock"])
+    if fault == "directory":
+        history_faults.replace_directory(deployment, server, rng)
     for _ in range(3):
-        if isinstance(server, Member):
-            server.insist("CONFIG", "SET", "snapshot-keep", 20)
         marks.append(mark_time(deployment))
         deployment.spill_some(rng)
-        if rng.random() < 0.4:
+        if fault == "clock":
+            history_faults.step_clock(deployment, rng)
+        if fault == "damage" or rng.random() < 0.4:
             deployment.backups.make(server)
         if rng.random() < 0.3:
             rng.choice((deployment.stop, deployment.kill))(server)
             deployment.verify()
-    when, required, first_later = rng.choice(marks)
-    output = rng.choice(OUTPUTS)
+    # Damage could hide a step of the clock, and a small disk may remove the damaged file.
+    is_damaged = (fault == "damage" and not deployment.counts["steps of the clock"]
+                  and not has_short_history(server)
+                  and history_faults.damage_retained_log(deployment, server, rng))
+    restore_mark(deployment, server, rng.choice(marks), rng.choice(OUTPUTS), is_damaged)
+    if is_damaged:
+        history_faults.repair_history(deployment, server)
+
+
+def restore_mark(deployment, server, mark, output, is_damaged):
+    """A refusal must name its cause, and positions that can be restored."""
+    contents, said = restore(deployment, server, mark.time, output)
+    if contents:
+        deployment.report_all(differences(deployment, contents, mark))
+        return
+    if "is earlier than" in said and has_short_history(server):
+        return
+    is_ambiguous = "ambiguous" in said and deployment.counts["steps of the clock"]
+    offered = [restore(deployment, server, position, output)[0]
+               for position in sorted(set(POSITION.findall(said)))]
+    if not (is_ambiguous or is_damaged) or not offered or not all(offered):
+        raise Finding("backup", "%s is not restored on %s: %s" % (mark.time, server, said))
+    if is_ambiguous and all(differences(deployment, each, mark) for each in offered):
+        raise Finding("backup", "no position has the data of %s: %s" % (mark.time, said))
+    deployment.counts["refused restores"] += 1
+
+
+def restore(deployment, server, when, output):
+    """Returns the contents of the output, or None, and what aof-check has said."""
     path = os.path.join(tempfile.mkdtemp(dir=deployment.backups.folder), "restored")
     what = "the output of --at %s %s on %s" % (when, " ".join(output), server)
-    run = subprocess.run([aof_check(), "--at", when, *output, path, server.folder], text=True,
-                         capture_output=True, timeout=PATIENCE_S, check=False)
+    run = history_faults.run_aof_check("--at", when, *output, path, server.folder)
     deployment.note("%s: status %d" % (what, run.returncode))
-    # A restart resets the `snapshot-keep` of a node, and a small disk has little room for history.
-    if "is earlier than" in run.stderr and (server.disk or isinstance(server, Member)):
-        return
-    if run.returncode != 0 and not (os.path.exists(path) and "torn end" in run.stdout):
-        raise Finding("backup", "%s is missing: %s%s" % (what, run.stdout, run.stderr))
-    contents = deployment.backups.verify(path, required, what).contents
-    later = sorted(number for number in numbers_in(contents) if number >= first_later)
+    is_done = run.returncode == 0 or (os.path.exists(path) and "torn end" in run.stdout)
+    contents = deployment.backups.verify(path, set(), what).contents if is_done else None
+    return contents, run.stdout + run.stderr
+
+
+def differences(deployment, contents, mark):
+    what = "the data of %s" % mark.time
+    found = list(deployment.ledger.findings(contents, mark.required, what, "backup"))
+    later = sorted(number for number in numbers_in(contents) if number >= mark.first_later)
     if later:
-        deployment.report(Finding("backup", "%s has later writes: %s" % (what, short(later))))
+        found.append(Finding("backup", "%s has later writes: %s" % (what, short(later))))
+    return found

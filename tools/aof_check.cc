@@ -18,6 +18,7 @@
 #include "aof/posix_file_system.h"
 #include "engine/commands/spec/version.h"
 #include "engine/core/progress_meter.h"
+#include "engine/persistence/replay/unsupported_types.h"
 #include "engine/scratch/checkpoint_repairer.h"
 #include "engine/scratch/cluster_backup_check.h"
 #include "engine/scratch/command_trial.h"
@@ -123,6 +124,14 @@ class Terminal final : public holdfast::aof::CheckConsole {
   holdfast::PeriodicThread ticker_;
 };
 
+holdfast::aof::CommandScreen ScreenOf(holdfast::CommandTrial& trial, bool skips_types) {
+  return [screen = trial.Screen(), skips_types](std::span<const std::string_view> args,
+                                                bool of_preamble) -> holdfast::Result<std::string> {
+    if (skips_types && holdfast::WritesUnsupportedType(args)) return std::string();
+    return screen(args, of_preamble);
+  };
+}
+
 // A restore holds all files of a checkpoint and of the log open at once.
 void RaiseOpenFileLimit() {
   rlimit limit{};
@@ -156,16 +165,20 @@ int main(int argc, char** argv) {
   holdfast::RdbFileExport rdb_export(fs);
   holdfast::PositionTracker position(fs);
   holdfast::CheckpointRepairer repairer(fs);
-  const holdfast::aof::StoreTools store_tools{.rdb_export = &rdb_export,
-                                              .sync_tracker = &position,
-                                              .open_node = holdfast::cluster::InspectNode,
-                                              .checkpoint_repair = &repairer,
-                                              .replay = &replay};
+  holdfast::aof::StoreTools store_tools{.rdb_export = &rdb_export,
+                                        .sync_tracker = &position,
+                                        .open_node = holdfast::cluster::InspectNode,
+                                        .checkpoint_repair = &repairer,
+                                        .replay = &replay};
+  const bool skips = options && options->skip_unsupported_types;
+  holdfast::SkippedCommands skipped(
+      [&terminal](const std::string& warning) { terminal.PrintError("warning: " + warning); });
+  if (skips) store_tools.skip_commands = [&skipped](auto& batch) { skipped.Filter(batch); };
   const auto check = [&](std::span<const std::string_view> words,
                          holdfast::aof::CheckConsole& out) {
-    return holdfast::aof::RunAofCheck(fs, words, out, holdfast::snapshot::RdbPreambles(),
-                                      holdfast::snapshot::Checkpoints(), trial.Screen(),
-                                      store_tools);
+    return holdfast::aof::RunAofCheck(
+        fs, words, out, holdfast::snapshot::RdbPreambles({.skips_unsupported_types = skips}),
+        holdfast::snapshot::Checkpoints(), ScreenOf(trial, skips), store_tools);
   };
   if (options && !options->help) {
     if (const auto status = holdfast::CheckClusterBackup(fs, *options, terminal, check))

@@ -75,6 +75,8 @@ exported, but it is never changed.
                              checkpoint has lost, and list them in FILE.lost-keys.
   --databases N              The server's parameter 'databases'. Data that needs more counts as not
                              supported.
+  --skip-unsupported-types   The server's parameter of that name is set, so keys of types that
+                             Holdfast lacks do not count as unsupported, and are not exported.
   --stats                    Print the contents of each file, the count of each command and the
                              biggest writes. For the checkpoint, base file or RDB file that the log
                              starts from, also print keys and bytes by type, and the biggest keys.
@@ -243,6 +245,8 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
       options.yes = true;
     } else if (arg == "--skip-damaged") {
       options.skip_damaged = true;
+    } else if (arg == "--skip-unsupported-types") {
+      options.skip_unsupported_types = true;
     } else if (arg == "--keep-expired") {
       options.keep_expired = true;
     } else if (arg == "--history") {

@@ -341,6 +341,7 @@ class Checker {
       last_write_lacks_time_ =
           reader.states()[batch.source].plain_commands && batch.TimeOf(batch.groups.back()) == 0;
       if (!options_.export_path.empty()) HF_TRY_STATUS(CheckExportable(batch));
+      if (tools_.store.skip_commands) tools_.store.skip_commands(batch);
       if (!NeedsSalvage()) HF_TRY_STATUS(sink_.Add(batch, reader.sources()[batch.source].path));
       is_empty_ = false;
       console_.Progress(reader.bytes_read(), all_bytes);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -40,11 +41,12 @@ struct CheckOptions {
   std::optional<int64_t> match_database;
   bool keep_expired = false;  // The keys that have expired since are exported without their TTL.
   std::string export_path;
-  bool export_directory = false;     // The export is a data directory instead of commands.
-  bool export_rdb = false;           // The export is an RDB file instead of commands.
-  bool valkey_format = false;        // of that file, if hash fields expire
-  bool skip_damaged = false;         // The export may leave damaged keys out.
-  std::optional<int64_t> databases;  // This is the server's parameter of that name.
+  bool export_directory = false;        // The export is a data directory instead of commands.
+  bool export_rdb = false;              // The export is an RDB file instead of commands.
+  bool valkey_format = false;           // of that file, if hash fields expire
+  bool skip_damaged = false;            // The export may leave damaged keys out.
+  std::optional<int64_t> databases;     // This is the server's parameter of that name.
+  bool skip_unsupported_types = false;  // So is this.
   bool stats = false;
   bool json = false;
   std::string path;
@@ -105,6 +107,8 @@ struct StoreTools {
   NodeOpener open_node = {};                      // Without it, the directory of a node is refused.
   CheckpointRepair* checkpoint_repair = nullptr;  // Without it, no checkpoint is repaired.
   LogReplay* replay = nullptr;                    // Without it, restores are refused.
+  // It removes the commands that the server would skip, before a batch is exported.
+  std::function<void(LogBatch&)> skip_commands = {};
 };
 
 // All parts of the check that come from other layers.

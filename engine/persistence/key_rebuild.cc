@@ -8,10 +8,12 @@
 #include "aof/read/log_reader.h"
 #include "aof/read/log_recovery.h"
 #include "aof/write/log_front.h"
+#include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/replay/unsupported_types.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
 #include "snapshot/env/copy_file.h"
@@ -112,7 +114,10 @@ Status KeyRebuild::ReplayLog(const aof::CheckpointEntry* checkpoint, ReplayTarge
   const std::string end = aof::JoinPath(directory, next_log_file_);
   sources.erase(std::ranges::find(sources, end, &aof::LogSource::path), sources.end());
   if (sources.empty()) return {};
-  aof::LogReadOptions options{.open_preamble = snapshot::RdbPreambles()};
+  const bool skips = core_.config().Bool("skip-unsupported-types");
+  SkippedCommands skipped([](const std::string&) {});  // The start has reported them.
+  aof::LogReadOptions options{.open_preamble =
+                                  snapshot::RdbPreambles({.skips_unsupported_types = skips})};
   if (checkpoint != nullptr) {
     const std::string path = aof::JoinPath(directory, checkpoint->name);
     options.first_frame =
@@ -122,6 +127,7 @@ Status KeyRebuild::ReplayLog(const aof::CheckpointEntry* checkpoint, ReplayTarge
   aof::LogBatch batch;
   while (HF_TRY(reader.Next(batch))) {
     if (cancelled_.load()) return MakeError(ErrorCode::kUnavailable, "the store is closing");
+    if (skips) skipped.Filter(batch);
     HF_TRY_STATUS(target.Replay(batch, sources[batch.source].path));
   }
   if (reader.verdict().kind == aof::LogVerdict::Kind::kSound) return {};

@@ -19,6 +19,8 @@ namespace {
 
 using memtable::RdbType;
 
+constexpr std::string_view kBloomFilterOfValkey = "bloomfltr";
+
 // Stored on disk: never renumber. What stands where a value's type may stand.
 enum RdbOpcode : uint8_t {
   kKeyMetadata = memtable::kRdbKeyMetadata,  // In Valkey's files it marks a slot import.
@@ -86,7 +88,7 @@ bool HasUnsupportedType(std::string_view payload) {
   if (type == static_cast<uint8_t>(RdbType::kArray)) return true;
   if (type != static_cast<uint8_t>(RdbType::kModule2)) return false;
   const Result<memtable::ModuleId> id = memtable::ReadModuleId(in);
-  return id && !memtable::TypeOfModule(id->name);
+  return id && !memtable::TypeOfModule(id->name) && id->name != kBloomFilterOfValkey;
 }
 
 Result<std::unique_ptr<RdbReader>> RdbReader::Open(File& file, uint64_t size,
@@ -314,6 +316,8 @@ Result<bool> RdbReader::BeginModuleValue(RdbEntry& entry) {
 Status RdbReader::SkipValue(uint8_t type, std::string_view key, std::string_view module_name) {
   const std::string of_module =
       module_name.empty() ? "" : fmt::format(" (module type {})", module_name);
+  // A later BF.ADD would create a filter that lacks the earlier items.
+  if (module_name == kBloomFilterOfValkey) return RefuseValue(type, key, of_module);
   if (!skips_unsupported_types_) {
     return RefuseValue(
         type, key, of_module + "; a server with 'skip-unsupported-types yes' leaves such keys out");

@@ -10,6 +10,7 @@ The log of these commands must load in Redis 7.0.
 import os
 import random
 import shutil
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -22,7 +23,7 @@ from harness.checks import eventually, expect
 from harness.replication import await_error, catch_up, follow, syncs
 from harness.resp import elements, encode, parse
 from harness.seeds import default_seed
-from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess
+from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check
 from newer_stream_grammar import distinct_delivery_times, draw, facts_of, has_word, same
 
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes",
@@ -305,6 +306,21 @@ def case_an_import_skips_missing_types(binary, folder):
             with ServerProcess(binary, SKIPS, copy) as subject:
                 expect_only_strings(subject, reference)
                 subject.kill()
+            subprocess.run([aof_check(), "--fix", "--yes", "--skip-unsupported-types", copy],
+                           check=True, capture_output=True)
+        for number, output in enumerate((["--match", "*", "--export"], ["--export-rdb"])):
+            path = os.path.join(folder, "export-%d" % number)
+            subprocess.run([aof_check(), "--skip-unsupported-types", *output, path, copy],
+                           check=True, capture_output=True)
+            with ServerProcess(binary, FLAGS + ["--import", path]) as subject:
+                expect_only_strings(subject, reference)
+
+
+def case_skipping_spares_other_keys(binary, folder):
+    path = Path(folder, "commands.aof")
+    path.write_bytes(encode("MSET", "a", 1, "b", 2) + encode("RENAMENX", "a", "b"))
+    with ServerProcess(binary, SKIPS + ["--import", str(path)]) as subject:
+        expect("RENAMENX has no effect", subject.connect().must("MGET", "a", "b") == [b"1", b"2"])
 
 
 @needs_redis8

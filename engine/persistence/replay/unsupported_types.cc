@@ -97,7 +97,8 @@ void SkippedCommands::Filter(aof::LogBatch& batch) {
       const std::span<const std::string_view> args = batch.Args(command);
       const bool skips = !is_own && WritesUnsupportedType(args);
       if (skips) Note(command.database, args);
-      const bool may_lack_value = skips || (!is_own && !IsRestoreCommand(args));
+      const bool may_lack_value =
+          skips || (!is_own && !IsRestoreCommand(args) && !EqualIgnoringCase(args[0], "renamenx"));
       if (const auto key = KeyOverwrittenBy(command.database, args); key && may_lack_value) {
         batch.commands.push_back({static_cast<uint32_t>(batch.args.size()), 2, key->database});
         batch.args.insert(batch.args.end(), {"DEL", key->name});

@@ -47,7 +47,10 @@ bool MissingFiles::NeedsSave() {
   if (catalog.withheld()) return false;
   const aof::Manifest manifest = catalog.manifest();
   if (!logs && manifest.checkpoints.empty()) return false;
-  const std::string of_log = MissingOfLog(manifest);
+  std::string of_log = MissingOfLog(manifest);
+  if (const std::string replaced = logs ? catalog.FindReplacedLog() : "";
+      of_log.empty() && !replaced.empty())
+    of_log = "The original of " + replaced;
   std::string missing = of_log;
   if (missing.empty() && !manifest.checkpoints.empty())
     missing = MissingOfCheckpoint(manifest.checkpoints.back());

@@ -1,5 +1,6 @@
-// Notices when a file that the next start needs has been removed from under the running store. The
-// store still has all data then, so a save writes a whole data set again.
+// Notices when a file that the next start needs has been removed from under the running store, or
+// when the open log has been replaced. The store still has all data then, so a save writes a whole
+// data set again.
 //
 // StorePersistence owns it. Any thread that holds no lock may call it. Nothing here fails: a
 // directory that cannot be listed counts as complete. A node of a cluster does not use it.

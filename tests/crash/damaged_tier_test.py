@@ -455,6 +455,15 @@ def case_files_are_removed_while_it_runs(binary, folder):
                 save(store.client)
                 remove(store, os.path.join("appendonlydir", pattern))
                 stop_and_start(store)
+    for flags in ([], ["--eviction-action", "drop"]):
+        with Store(binary, folder, *flags) as store:
+            path = max(glob.glob(os.path.join(store.folder, "appendonlydir", "*.incr.aof")))
+            os.rename(shutil.copy(path, path + ".copy"), path)
+            store.set_strings(range(100))
+            eventually("a replaced log is noticed", lambda: "finished successfully" in
+                       store.server.output().partition("is missing")[2], PATIENCE_S)
+            store.restart()
+            expect("no key is lost", not store.damaged_keys())
     with Store(binary, folder) as store:
         with_two_runs(store)
         remove(store, "appendonlydir")

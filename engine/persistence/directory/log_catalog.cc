@@ -49,6 +49,7 @@ LogCatalog::LogCatalog(FileSystem& file_system, std::string manifest_path,
       manifest_(std::move(manifest)),
       written_(written) {
   directory_.Hold(aof::DirectoryOf(manifest_path_));
+  if (!manifest_.incremental.empty()) NoteNewestLog(manifest_.incremental.back().name);
   if (written_) maybe_stored_ = {WithoutRetainedFiles(manifest_)};
   // A new base must not get the name of a retained one.
   for (const aof::LogFileEntry& file : aof::FilesOfPeriods(manifest_.retained)) {
@@ -168,10 +169,24 @@ Status LogCatalog::List(const std::string& name, uint64_t file_id) {
   aof::Manifest changed = manifest_;
   changed.incremental.push_back(
       {.name = name, .sequence = sequence, .type = aof::LogFileType::kIncremental, .id = file_id});
-  if (!withheld_) return Switch(changed);
-  written_ = false;
-  manifest_ = std::move(changed);
+  if (withheld_) {
+    written_ = false;
+    manifest_ = std::move(changed);
+  } else {
+    HF_TRY_STATUS(Switch(changed));
+  }
+  NoteNewestLog(name);
   return {};
+}
+
+void LogCatalog::NoteNewestLog(const std::string& name) {
+  newest_log_path_ = aof::JoinPath(aof::DirectoryOf(manifest_path_), name);
+  newest_log_.Hold(newest_log_path_);
+}
+
+std::string LogCatalog::FindReplacedLog() {
+  const std::scoped_lock lock(mutex_);
+  return newest_log_.IsAt(newest_log_path_).value_or(true) ? "" : newest_log_path_;
 }
 
 int64_t LogCatalog::NextBaseSequence() const {

@@ -45,6 +45,9 @@ class LogCatalog final : public aof::SegmentCatalog {
   // manifest or its directory is another one than this catalog has written. No method overwrites
   // such a manifest.
   Result<bool> CheckStoredManifest();
+  // Returns the path of the newest log file if another file has taken its place, or an empty text.
+  // It is right only while a writer keeps that file open.
+  std::string FindReplacedLog();
 
   // The manifest as it is in memory is durable then. One that is written already needs no space.
   Status Write();
@@ -119,6 +122,7 @@ class LogCatalog final : public aof::SegmentCatalog {
   Status Switch(const aof::Manifest& manifest, const Superseded& added = {});
   Result<bool> CheckStoredManifestLocked() const;
   Status Store(const aof::Manifest& manifest);
+  void NoteNewestLog(const std::string& name);
   void UpdateHistory(aof::Manifest& changed, Superseded& superseded) const;
   void KeepPinned(Superseded& superseded);
 
@@ -132,6 +136,8 @@ class LogCatalog final : public aof::SegmentCatalog {
   // and none until a manifest of another data set has been replaced.
   std::vector<aof::Manifest> maybe_stored_;
   HeldFile directory_;
+  HeldFile newest_log_;
+  std::string newest_log_path_;
   bool has_unlogged_change_ = false;
   std::atomic<bool> lists_checkpoint_{true};
   std::optional<aof::CheckpointEntry> unlisted_;

@@ -139,6 +139,11 @@ Status DataSink::Finish(bool damaged) {
   HF_CHECK(!IsIncomplete());
   if (const auto until_ms = options_.until_ms(); until_ms && options_.restores())
     PrintRemark(console_, options_, "the requested time is " + ExactTimeText(*until_ms));
+  if (options_.at && options_.patterns.empty()) {
+    PrintRemark(console_, options_,
+                "a server does not load the keys that have expired since then; to get them back, "
+                "export them with --match '*' --keep-expired");
+  }
   if (restore_) {
     PrintRemark(console_, options_, HF_TRY(restore_->Finish()));
     return {};

@@ -35,6 +35,14 @@ std::string_view FamilyOfKey(std::string_view key) {
   return end != std::string_view::npos && key[end] == ':' ? key.substr(0, end) : "";
 }
 
+// A replica logs this note before it deletes its data. See engine/core/primary_position.h.
+bool BeginsSynchronization(const LogBatch& batch, const LogGroup& group) {
+  if (group.command_count != 1) return false;
+  const std::span<const std::string_view> args = batch.Args(batch.Commands(group).front());
+  return args.size() == 2 && args[0] == "PING" &&
+         args[1].starts_with("holdfast-position-1 partial ");
+}
+
 void AddToDeletionEvent(DeletionEvent& event, std::string_view prefix, uint64_t keys,
                         const LoggedDeletion& first) {
   HF_DCHECK(keys > 0 && prefix.size() <= kMostDeletedPrefixBytes);
@@ -88,7 +96,9 @@ void DeletionFinder::Add(const LogBatch& batch, const LogGroup& group,
   } else if (unix_ms / 1000 != group_.unix_ms / 1000) {
     EndSeriesBefore(unix_ms - kLongestDeletionPauseMs);
   }
-  group_ = {group_.order + 1, unix_ms, before};
+  // The data counts as incomplete after that note, so the flush has to be undone together with it.
+  if (!std::exchange(follows_note_, BeginsSynchronization(batch, group)))
+    group_ = {group_.order + 1, unix_ms, before};
   for (const LogCommand& command : batch.Commands(group))
     AddCommand(command.database, batch.Args(command));
 }

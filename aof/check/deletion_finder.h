@@ -83,6 +83,7 @@ class DeletionFinder {
   void Keep(DeletionEvent event);
 
   LoggedDeletion group_;
+  bool follows_note_ = false;  // The previous group has begun a full synchronization.
   std::unordered_map<uint64_t, UnixMs> deadlines_;  // Its keys are the hashes of the store's keys.
   std::map<SeriesKey, Series> series_;
   // Each kind has its own limit, so that evictions cannot displace a flush.

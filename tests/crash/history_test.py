@@ -7,6 +7,7 @@ The cases with a small volume mount a file system, so without root they are skip
 
 import contextlib
 import glob
+import json
 import os
 import re
 import shutil
@@ -167,6 +168,9 @@ def case_a_replica_keeps_what_a_synchronization_replaces(binary, folder):
         after = replica.mark()
         replica.terminate()
         replica.expect_export(after)
+        flush, = json.loads(check("--history", "--json", replica.folder))["events"]
+        for point in ("before", "position"):
+            replica.expect_export((flush[point], before[1]))
         replica.restore(before)
 
 

@@ -151,6 +151,20 @@ def case_export_is_no_restore(binary, folder):
         expect("the advice keeps it", keys_of(server.start()) == {"first", "second"})
 
 
+def case_restore_before_a_stop_without_a_save(binary, folder):
+    """The server changes its log after the file has arrived, but logs no command."""
+    with ServerProcess(binary, COMPATIBLE, folder) as server:
+        for name in ("first", "second"):
+            backup = make_dump(name)
+            call(server, "SAVE")
+            add_keys(server, "own")
+            time.sleep(0.05)  # The times of files and of frames come from different clocks.
+            dump_of(server).write_bytes(backup)
+            time.sleep(0.05)
+            shut_down(server, "NOSAVE")
+            expect("the file is loaded", keys_of(server.start()) == {name})
+
+
 def case_restore_with_chown(binary, folder):
     has_creation_times = subprocess.check_output(["stat", "-c", "%W", folder]).strip() != b"0"
     with ServerProcess(binary, WITHOUT_RULES, folder) as server:

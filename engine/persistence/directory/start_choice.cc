@@ -4,6 +4,8 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <chrono>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -14,6 +16,7 @@
 #include "engine/persistence/directory/initial_data.h"
 #include "engine/persistence/directory/set_aside.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/rdb/rdb_preamble.h"
 
 namespace holdfast {
@@ -39,16 +42,52 @@ Status VerifyDump(Core& core) {
   return MakeError(ErrorCode::kCorruption, reader.verdict().Text());
 }
 
-// This uses the time of the dump's last status change, which `mv` and `cp -p` do not preserve. The
-// result is false if a time is not known.
-bool WasWrittenSinceArrival(const std::string& path, const std::string& dump) {
-  struct stat written = {};
+std::chrono::nanoseconds SinceEpoch(const timespec& time) {
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+// This is the time of the dump's last status change, which `mv` and `cp -p` do not preserve.
+std::optional<std::chrono::nanoseconds> ArrivalOf(const std::string& dump) {
   struct stat link = {};
   struct stat target = {};
-  const auto ordered = [](const timespec& time) { return std::pair(time.tv_sec, time.tv_nsec); };
-  return ::stat(path.c_str(), &written) == 0 && ::lstat(dump.c_str(), &link) == 0 &&
-         ::stat(dump.c_str(), &target) == 0 &&
-         ordered(written.st_mtim) > std::max(ordered(link.st_ctim), ordered(target.st_ctim));
+  if (::lstat(dump.c_str(), &link) != 0 || ::stat(dump.c_str(), &target) != 0) return std::nullopt;
+  return std::max(SinceEpoch(link.st_ctim), SinceEpoch(target.st_ctim));
+}
+
+// The result is false if a time is not known.
+bool WasWrittenSinceArrival(const std::string& path, const std::string& dump) {
+  struct stat written = {};
+  const auto arrival = ArrivalOf(dump);
+  return arrival && ::stat(path.c_str(), &written) == 0 && SinceEpoch(written.st_mtim) > *arrival;
+}
+
+// The record of a sync and a stop change the log too, so only its commands count. The result is
+// true if the log cannot be read.
+bool HasCommandSinceArrival(Core& core, const aof::LogLocation& log, const std::string& dump) {
+  constexpr std::chrono::milliseconds kLagOfClock{20};
+  const auto is_changed = [&](const aof::LogSource& source) {
+    return WasWrittenSinceArrival(source.path, dump);
+  };
+  const auto arrival = ArrivalOf(dump);
+  if (!arrival || std::ranges::none_of(log.sources, is_changed)) return false;
+  aof::LogReadOptions options{.open_preamble = snapshot::RdbPreambles()};
+  if (log.checkpoint) {
+    const auto metadata = snapshot::ReadCheckpoint(
+        core.file_system(), aof::JoinPath(log.directory, log.checkpoint->name),
+        snapshot::TableChecks::kNone);
+    if (!metadata) return true;
+    options.first_frame = metadata->cut_frame + 1;
+  }
+  aof::LogReader reader(core.file_system(), log.sources, options);
+  const auto is_later = [&](const aof::LogBatch& batch) {
+    return std::ranges::any_of(batch.groups, [&](const aof::LogGroup& group) {
+      return std::chrono::milliseconds(batch.TimeOf(group)) + kLagOfClock > *arrival;
+    });
+  };
+  aof::LogBatch batch;
+  Result<bool> has_batch = reader.Next(batch);
+  while (has_batch.value_or(false) && !is_later(batch)) has_batch = reader.Next(batch);
+  return has_batch.value_or(true) || reader.verdict().kind != aof::LogVerdict::Kind::kSound;
 }
 
 // Returns whether the file was put beside Holdfast's own data in order to replace it.
@@ -64,10 +103,7 @@ Result<bool> IsRequestToRestore(Core& core, const Result<aof::LogLocation>& log,
     if (!log) return true;
     // A file that arrived while the server ran may be an export, as that of `redis-cli --rdb`.
     const bool saved_since = WasWrittenSinceArrival(log->manifest_path, dump);
-    const bool logged_since = std::ranges::any_of(log->sources, [&](const aof::LogSource& source) {
-      return WasWrittenSinceArrival(source.path, dump);
-    });
-    if (!saved_since && !logged_since) return true;
+    if (!saved_since && !HasCommandSinceArrival(core, *log, dump)) return true;
     // Redis would have overwritten it, unless its name has only now been set to select a backup.
     if (saved_since && !core.config().SavePoints().empty() &&
         core.config().Text("dbfilename") == "dump.rdb")

@@ -158,8 +158,7 @@ holdfast::Status Announce(Config& config, holdfast::FileSystem& files, ServerLog
   if (!lowered.empty()) log.Write(LogLevel::kWarning, lowered);
   for (const std::string& finding : holdfast::server::CheckMachine(config, files))
     log.Write(LogLevel::kWarning, finding);
-  if (holdfast::server::RunsInContainerImage())
-    holdfast::server::ReportContainerSettings(config, log);
+  holdfast::server::ReportContainerSettings(config, log);
   holdfast::server::WarnIfContainerIsTooSmall(config, log);
   std::string inert;
   for (const std::string& setting : config.InertSettings()) inert += " '" + setting + "'";
@@ -380,6 +379,9 @@ int main(int argc, char** argv) {
   if (auto fit = Announce(config, files, log); !fit)
     return Fail(log, {.config = &config}, fit.error());
   holdfast::server::TlsDialer dialer(config);
+  const auto authorities =
+      config.AfterChange({"tls-ca-cert-dir", "tls-ca-cert-file", "tls-extra-ca-certs"},
+                         [&dialer](const Config&) { dialer.NoteCaFolders(); });
   parts.dialer = &dialer;
   parts.logger = &log;
   parts.lock_patience = kLockPatience;

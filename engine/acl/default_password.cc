@@ -25,6 +25,8 @@ bool ProtectOpenDefaultUser(const Users& users, std::span<UserEntry> entries, Lo
   User user = mode == LoadMode::kMerge ? *users.Default() : users.NewUser(kDefaultUser);
   // The load reports a wrong rule.
   for (const std::string& rule : entry->rules) static_cast<void>(user.Apply(rule));
+  // Redis 6.0 saves no rule for channels, and a user with all commands can grant them to itself.
+  static_cast<void>(user.Apply("allchannels"));
   if (!user.enabled() || user.needs_password() || !user.MayDoAll()) return false;
   entry->rules.push_back(std::move(password_rule));
   return true;

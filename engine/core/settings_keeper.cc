@@ -179,6 +179,11 @@ void SettingsKeeper::ReportDifferences() {
                            "in {}. The cluster's settings stay in force. To publish the "
                            "configuration, run 'holdfast-server cluster apply' with it.",
                            names));
+  if (configured_->password.empty() || core_.users().LoginNeeded()) return;
+  core_.Report(LogLevel::kWarning,
+               "requirepass has no effect, because the cluster's shared default user has no "
+               "password. Clients can connect without a password until you run 'CONFIG SET "
+               "requirepass' or 'holdfast-server cluster apply'.");
 }
 
 std::string SettingsKeeper::Record() const {

@@ -71,9 +71,10 @@ class TlsLink final : public commands::Link {
 
 }  // namespace
 
-// A hash name may be removed before the first connection is opened.
-TlsDialer::TlsDialer(const config::Config& config) : config_(config) {
-  const tls::Settings settings = tls::Settings::ForDialling(config);
+TlsDialer::TlsDialer(const config::Config& config) : config_(config) { NoteCaFolders(); }
+
+void TlsDialer::NoteCaFolders() {
+  const tls::Settings settings = tls::Settings::ForDialling(config_);
   for (const std::string& path : settings.ca_paths) ca_rules_.NeedsHashNames(path);
 }
 

@@ -16,6 +16,9 @@ class TlsDialer final : public commands::Dialer {
  public:
   explicit TlsDialer(const config::Config& config);
 
+  // Call this when the CA parameters have changed, because a hash name may be removed before the
+  // next connection is opened.
+  void NoteCaFolders();
   Result<std::unique_ptr<commands::Link>> Dial(const commands::Endpoint& endpoint, bool tls,
                                                const commands::IoTimeout& io_timeout) override;
 

@@ -113,10 +113,19 @@ Status ApplyContainerSettings(config::Config& config) {
 }
 
 void ReportContainerSettings(const config::Config& config, Logger& log) {
+  const bool is_in_image = RunsInContainerImage();
   for (const char* variable : {kPasswordVariable, kPasswordFileVariable}) {
-    if (!EnvironmentValue(variable).empty())
+    if (EnvironmentValue(variable).empty()) continue;
+    if (is_in_image) {
       log.Write(LogLevel::kNotice, fmt::format("requirepass is taken from {}", variable));
+    } else {
+      log.Write(LogLevel::kWarning,
+                fmt::format("{} is ignored, because only the container image reads it. Set "
+                            "requirepass instead.",
+                            variable));
+    }
   }
+  if (!is_in_image) return;
   if (!config.IsSet("maxmemory") && config.Integer("maxmemory") != 0) {
     log.Write(LogLevel::kNotice,
               fmt::format("maxmemory is {}mb, because the container may use {} MiB",

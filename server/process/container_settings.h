@@ -23,7 +23,7 @@ uint64_t ContainerMaxmemory(uint64_t cgroup_bytes, uint64_t machine_bytes);
 // Takes the password from the environment, and gives `bind` and `maxmemory` their defaults.
 Status ApplyContainerSettings(config::Config& config);
 
-// Logs what ApplyContainerSettings has chosen.
+// Logs what ApplyContainerSettings has chosen. Outside the image, it warns of an unused password.
 void ReportContainerSettings(const config::Config& config, Logger& log);
 
 // Fails with advice if the container's user may not write to the data directory. Root accesses

@@ -329,3 +329,13 @@ def case_apply_ends_a_lockout(stage):
     again = run_tool(stage.binary, "apply", conf, *follower.arguments(), check=False)
     expect("the changes are listed: " + again.stdout,
            again.returncode or "Changed: nothing" in again.stdout)
+
+
+def case_a_node_says_that_shared_users_leave_it_open(stage):
+    node, = upgrade(stage.own_cluster(size=1)).nodes
+    node.stop()
+    node.flags += ["--requirepass", "secret"]
+    node.start()
+    wait_for("the node warns", lambda: "requirepass has no effect" in node.log())
+    node.retry("CONFIG", "SET", "requirepass", "secret")
+    wait_for("the advice closes it", lambda: is_error(node.command("PING"), "NOAUTH"))

@@ -10,7 +10,9 @@ and Redis's FAILOVER.
 """
 
 import os
+import shutil
 import sys
+from pathlib import Path
 
 from harness import certificates
 from harness.cases import cases_in, run_suite
@@ -163,6 +165,21 @@ def case_certificate_of_another_authority(binary, folder):
         await_error(replica, "TLS failed")
         run(replica, "CONFIG", "SET", "tls-ca-cert-file", certificates.shared().server_flags[-1])
         await_link(replica)  # It needs no certificate of its own.
+
+
+def case_authority_is_retired_before_the_first_link(binary, folder):
+    authorities = Path(folder, "authorities")
+    authorities.mkdir()
+    shutil.copy(certificates.shared().server_flags[-1], authorities / "ca.pem")
+    certificates.openssl("rehash", str(authorities))
+    with peer(REDIS_SERVER, "--tls-auth-clients", "no", tls=True) as primary, \
+            ServerProcess(binary, ["--tls-replication", "yes"], tls=False) as replica:
+        run(replica, "CONFIG", "SET", "tls-ca-cert-dir", str(authorities))
+        next(authorities.glob("*.0")).unlink()
+        run(replica, "REPLICAOF", "127.0.0.1", primary.port)
+        await_error(replica, "TLS failed")
+        certificates.openssl("rehash", str(authorities))
+        await_link(replica)
 
 
 def case_clients_of_the_replica(binary, _folder):

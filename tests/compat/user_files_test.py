@@ -200,6 +200,7 @@ def case_requirepass_and_a_saved_default_user(binary, folder):
                 client.must("ACL", "LOAD", *mode)
                 expect("%s after %s" % (name, mode), accepted_passwords(server) == ["configured"])
     for rules, accepted in (("on nopass ~public:* +@all", ["stored", "configured", "wrong"]),
+                            ("on nopass ~* +@all", ["configured"]),
                             ("on >stored ~* &* +@all", ["stored"]), ("off nopass ~* &* +@all", [])):
         flags = ["--aclfile", write(folder, "users.acl", "user default " + rules),
                  "--requirepass", "configured"]

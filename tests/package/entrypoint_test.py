@@ -170,6 +170,7 @@ def case_outside_the_image(binary, folder):
                   HOLDFAST_PASSWORD="s3cret")
     with image.serving("--protected-mode", "no") as client:
         expect("bind has its usual default", setting(client, "bind") == LOOPBACK)
+    expect("the log warns", b"HOLDFAST_PASSWORD is ignored" in image.log())
     expect("'health' is the name of a file", "CONFIG FILE ERROR" in image.health()[1])
 
 

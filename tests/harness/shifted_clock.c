@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): it is set at load time.
 static const volatile int64_t* shift_seconds;
 
 __attribute__((constructor)) static void MapShift(void) {

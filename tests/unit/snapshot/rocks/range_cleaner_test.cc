@@ -33,6 +33,7 @@ class RangeCleanerTest : public testing::Test {
   void SetUp() override {
     std::filesystem::create_directory(folder_);
     Open({});
+    tier_->SetTableBytes(kTableBytes);
     tier_->SetRangeBytes(kRangeBytes);
   }
   void TearDown() override {
@@ -40,15 +41,13 @@ class RangeCleanerTest : public testing::Test {
     tier_.reset();
     std::filesystem::remove_all(folder_);
   }
-  void Open(const std::string& checkpoint, uint64_t range_bytes = 0) {
+  void Open(LiveTierOptions options) {
     cleaner_.reset();
     tier_.reset();
-    auto opened = LiveTier::Open({.directory = (folder_ / "tier").string(),
-                                  .checkpoint = checkpoint,
-                                  .range_bytes = range_bytes});
+    options.directory = (folder_ / "tier").string();
+    auto opened = LiveTier::Open(options);
     ASSERT_TRUE(opened) << opened.error().message;
     tier_ = *std::move(opened);
-    tier_->SetTableBytes(kTableBytes);
     cleaner_.emplace(*tier_);
   }
 
@@ -318,7 +317,11 @@ class RandomRangesTest : public RangeCleanerTest {
   void Restart() {
     const std::string checkpoint = (folder_ / std::to_string(++checkpoints_)).string();
     ASSERT_TRUE(tier_->Checkpoint(checkpoint));
-    Open(checkpoint, is_automatic_ ? 0 : range_bytes_);
+    // RocksDB may start a compaction before Open returns, and no job is smaller than its tables.
+    Open({.directory = {},
+          .checkpoint = checkpoint,
+          .table_bytes = range_bytes_ / 4,
+          .range_bytes = is_automatic_ ? 0 : range_bytes_});
     UseCompactions(is_automatic_);
   }
   void UseCompactions(bool automatic) {

@@ -47,11 +47,9 @@ bool MissingFiles::NeedsSave() {
   if (catalog.withheld()) return false;
   const aof::Manifest manifest = catalog.manifest();
   if (!logs && manifest.checkpoints.empty()) return false;
-  std::string of_log = MissingOfLog(manifest);
-  if (const std::string replaced = logs ? catalog.FindReplacedLog() : "";
-      of_log.empty() && !replaced.empty())
-    of_log = "The original of " + replaced;
-  std::string missing = of_log;
+  const std::string of_log = MissingOfLog(manifest);
+  const std::string replaced = logs && of_log.empty() ? catalog.FindReplacedLog() : "";
+  std::string missing = replaced.empty() ? of_log : "The original of " + replaced;
   if (missing.empty() && !manifest.checkpoints.empty())
     missing = MissingOfCheckpoint(manifest.checkpoints.back());
   const Status owned = missing.empty() ? Status() : directory_.CheckOwnership();
@@ -63,7 +61,10 @@ bool MissingFiles::NeedsSave() {
                  missing + (saves ? " is missing, so the data set is saved again"
                                   : " is missing, because " + owned.error().message));
   }
-  if (saves && !of_log.empty()) catalog.NoteUnloggedChange();
+  // A replaced file may lack its last writes. A restore notices that, so the history can stay, but
+  // a repair from an older checkpoint would not.
+  const bool misleads_repair = !replaced.empty() && core_.config().Integer("snapshot-keep") > 1;
+  if (saves && (!of_log.empty() || misleads_repair)) catalog.NoteUnloggedChange();
   return saves;
 }
 

@@ -174,6 +174,21 @@ def case_a_replica_keeps_what_a_synchronization_replaces(binary, folder):
         replica.restore(before)
 
 
+def case_an_edited_log_stays_in_it(binary, folder):
+    """Redis's recipe against a flush edits the log, and an editor replaces the open file."""
+    with Store(binary, folder) as store:
+        store.write("first", 40)
+        before = store.mark()
+        store.must("FLUSHALL")
+        store.must("WAITAOF", 1, 0, 0)
+        path = store.files("*.incr.aof")[-1]
+        os.rename(shutil.copy(path, path + ".edited"), path)
+        store.write("later", 40)
+        eventually("the server saves again", lambda: "finished successfully" in
+                   store.output().partition("is missing")[2], PATIENCE_S)
+        store.expect_export(before)
+
+
 def case_clients_release_it(binary, folder):
     for flags in MODES:
         with Store(binary, folder, *flags) as store:

@@ -249,6 +249,17 @@ def case_a_time_without_later_writes(binary, folder):
             store.expect_export(mark)
 
 
+def case_it_keeps_no_values_that_were_deleted_before_a_save(binary, folder):
+    with Store(binary, folder) as store:
+        store.write("key", 24_000)
+        store.must("SAVE")
+        store.must("DEL", *("key:%d" % number for number in range(1, 1200)))
+        store.must("SAVE")
+        eventually("the idle server frees their space", lambda: (
+            store.field("cold_disk_bytes") < MEGABYTE and store.field("disk_bytes") < 4 * MEGABYTE),
+            PATIENCE_S)
+
+
 def case_clock_went_back_in_an_earlier_period(binary, folder):
     clock = ShiftedClock(Path(folder))
     with Store(binary, folder, "--history-keep", "86400 always", wrapper=clock.wrapper) as store:

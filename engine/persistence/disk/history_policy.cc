@@ -21,6 +21,12 @@ bool ShouldMergePeriods(const MeasuredPeriod& older, const MeasuredPeriod& newer
                                older.log_files + newer.log_files <= kMostHistoryLogs / 4);
 }
 
+// The next checkpoint has the same data, so the other tables hold only what compactions have freed.
+bool KeepsOnlyGarbage(const MeasuredPeriod& period) {
+  constexpr uint64_t kToleratedBytes = uint64_t{8} << 20;
+  return period.is_idle && period.start_bytes >= kToleratedBytes;
+}
+
 }  // namespace
 
 // The history is gone before the other files reach the size at which writers wait. On a volume, it
@@ -55,7 +61,8 @@ std::optional<HistoryStep> NextHistoryStep(std::span<const MeasuredPeriod> perio
     files += period.log_files;
     const bool is_too_old = limits.keep_ms == 0 || limits.now_ms - period.end_ms >= limits.keep_ms;
     const bool is_too_large = bytes >= limits.bytes || files > kMostHistoryLogs;
-    const bool is_useless = period.has_gap || (i == 0 && period.lacks_start);
+    const bool is_useless =
+        period.has_gap || (i == 0 && (period.lacks_start || KeepsOnlyGarbage(period)));
     if (is_too_old || is_too_large || is_useless)
       return HistoryStep{.kind = HistoryStep::Kind::kRelease, .period = i};
   }

@@ -21,6 +21,7 @@ struct MeasuredPeriod {
   uint64_t log_bytes = 0;
   size_t log_files = 0;
   bool lacks_start = false;
+  bool is_idle = false;  // It begins with a checkpoint, and its log has no writes.
   bool has_gap = false;  // Its log does not lead to the next period.
 };
 

@@ -112,7 +112,8 @@ Result<HistoryRetention::FileFacts> HistoryRetention::ReadFacts(
   // The files of Redis have no time, but they are older than this process.
   const aof::LogFileFacts facts = HF_TRY(aof::ReadLogFileFacts(files, path));
   return FileFacts{.time_ms = facts.first_frame_ms != 0 ? facts.first_frame_ms : opened_ms_,
-                   .bytes = facts.bytes};
+                   .bytes = facts.bytes,
+                   .has_writes = facts.has_writes};
 }
 
 // A file that cannot be read for the moment counts as new, and is read again the next time.
@@ -166,6 +167,7 @@ std::vector<MeasuredPeriod> HistoryRetention::MeasurePeriods(
                           .start_bytes = retained.start ? start.bytes : 0,
                           .log_files = retained.logs.size(),
                           .lacks_start = start.is_missing,
+                          .is_idle = retained.HasCheckpoint(),
                           .has_gap = periods.size() < manifest.FirstConnectedPeriod()};
     if (retained.HasCheckpoint() && !checkpoint_bytes.empty()) {
       period.start_bytes = checkpoint_bytes.front();
@@ -174,6 +176,7 @@ std::vector<MeasuredPeriod> HistoryRetention::MeasurePeriods(
     for (const aof::LogFileEntry& log : retained.logs) {
       const FileFacts facts = FactsOf(log);
       period.log_bytes += facts.bytes;
+      period.is_idle = period.is_idle && !facts.has_writes;
       period.has_gap = period.has_gap || facts.is_missing;
     }
     if (!periods.empty()) periods.back().end_ms = period.begin_ms;

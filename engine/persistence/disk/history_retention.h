@@ -54,6 +54,7 @@ class HistoryRetention {
     UnixMs time_ms = 0;
     uint64_t bytes = 0;  // It is 0 for a checkpoint.
     bool is_missing = false;
+    bool has_writes = true;
     std::optional<uint64_t> cut_frame = std::nullopt;  // Only a readable checkpoint has it.
   };
 

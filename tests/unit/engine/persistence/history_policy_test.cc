@@ -52,6 +52,16 @@ TEST(HistoryPolicyTest, LittleSpaceShortensItInSteps) {
   });
 }
 
+TEST(HistoryPolicyTest, APeriodWithoutWritesStaysUnlessItKeepsManyFreedBytes) {
+  const HistoryLimits limits{.now_ms = 20, .keep_ms = 1000, .bytes = UINT64_MAX};
+  std::vector<MeasuredPeriod> periods = {{.end_ms = 10, .start_bytes = 50'000, .is_idle = true}};
+  EXPECT_FALSE(NextHistoryStep(periods, limits));
+  periods[0].start_bytes = 40'000'000;
+  EXPECT_TRUE(NextHistoryStep(periods, limits) == HistoryStep());
+  periods[0].is_idle = false;
+  EXPECT_FALSE(NextHistoryStep(periods, limits));
+}
+
 TEST(HistoryPolicyTest, ItMayUseTheFreePartOfMaxDisk) {
   constexpr uint64_t kMegabytes = uint64_t{1} << 20;
   const DiskUsage usage{.total = 10 * kMegabytes, .free = 400 * kMegabytes};

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -16,10 +15,13 @@
 #include <array>
 #include <cerrno>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <system_error>
 #include <utility>
 
+#include "aof/volume_quirks.h"
+#include "aof/write/reserve_file.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 
@@ -170,7 +172,7 @@ class PosixFile final : public File {
       return ::fallocate(fd_.get(), 0, static_cast<off_t>(offset), static_cast<off_t>(bytes));
     });
     if (result == 0) return {};
-    if (errno == EOPNOTSUPP || errno == ENOSYS) return File::Allocate(offset, bytes);
+    if (IsUnsupportedCall(errno)) return File::Allocate(offset, bytes);
     return SystemErrorAt("extend", path_, offset, errno);
   }
 
@@ -305,8 +307,16 @@ Result<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path, Ope
     return SystemError("open", path, error);
   }
   Descriptor descriptor(fd);
-  if (!mode.like.empty() && !TakeReaders(fd, std::string(mode.like)))
-    return SystemError("change the mode of", path, errno);
+  if (!mode.like.empty() && !TakeReaders(fd, std::string(mode.like))) {
+    if (errno != EPERM && !IsUnsupportedCall(errno))
+      return SystemError("change the mode of", path, errno);
+    // A new file is as private as the volume allows, but others might read one that was there.
+    if (!mode.exclusive) {
+      descriptor.Close();
+      HF_TRY_STATUS(Unlink(path));
+      return Open(path, {.write = true, .create = true, .exclusive = true, .like = mode.like});
+    }
+  }
   return std::make_unique<PosixFile>(std::move(descriptor), path);
 }
 
@@ -332,7 +342,7 @@ Status PosixFileSystem::SyncDirectory(const std::string& directory) {
   const int fd = OpenPath(directory, O_RDONLY | O_DIRECTORY);
   if (fd < 0) return SystemError("open directory", directory, errno);
   const Descriptor descriptor(fd);
-  if (Retry([&] { return ::fsync(descriptor.get()); }) != 0) {
+  if (Retry([&] { return ::fsync(descriptor.get()); }) != 0 && !IsUnsupportedCall(errno)) {
     return SystemError("sync directory", directory, errno);
   }
   return {};
@@ -398,12 +408,10 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& path)
 }
 
 Result<uint64_t> PosixFileSystem::FreeBytes(const std::string& directory) {
-  struct statvfs info;
-  if (Retry([&] { return ::statvfs(directory.c_str(), &info); }) != 0) {
+  if (const std::optional<VolumeFacts> volume = VolumeOf(directory)) return volume->free_bytes;
+  if (::access(directory.c_str(), F_OK) != 0)
     return SystemError("stat file system of", directory, errno);
-  }
-  const auto bytes = CheckedMul<uint64_t>(info.f_bavail, info.f_frsize);
-  return bytes.value_or(UINT64_MAX);
+  return kUnknownFreeBytes;
 }
 
 }  // namespace holdfast::aof

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "aof/read/single_file.h"
+#include "aof/volume_quirks.h"
 #include "holdfast/number.h"
 
 namespace holdfast::aof {
@@ -119,8 +120,9 @@ Result<std::vector<std::string>> FindHereOrBelow(FileSystem& fs, const std::stri
   if (!found.empty()) return found;
   for (const std::string& name : HF_TRY(fs.List(directory))) {
     const std::string path = JoinPath(directory, name);
-    // Only root may read the lost+found of a data directory that is a file system of its own.
-    if (name == "lost+found" || !HF_TRY(fs.IsDirectory(path))) continue;
+    // Such a folder may be unreadable. It may also be the `appenddirname`, so it is searched.
+    if (IsForeignFolder(name) && !fs.List(path)) continue;
+    if (!HF_TRY(fs.IsDirectory(path))) continue;
     for (std::string& manifest : HF_TRY(find(fs, path))) found.push_back(std::move(manifest));
   }
   return found;

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <vector>
 
+#include "aof/volume_quirks.h"
 #include "engine/support/printable.h"
 #include "holdfast/check.h"
 
@@ -53,7 +54,7 @@ Status RestoreWorkspace::RefuseUsedOutput() {
   if (!HF_TRY(files_.Exists(output))) return {};
   if (!inside_output_) return MakeError(ErrorCode::kBusy, output + " already exists");
   for (const std::string& name : HF_TRY(files_.List(output))) {
-    if (name != "lost+found" && name != kUnfinishedRestore)
+    if (!IsForeignFolder(name) && name != kUnfinishedRestore)
       return MakeError(ErrorCode::kBusy, output + " is not empty: restore to a new directory");
   }
   return {};

@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "aof/posix_file_system.h"
+#include "aof/volume_quirks.h"
+#include "holdfast/bytes.h"
 #include "holdfast/check.h"
 #include "holdfast/random.h"
 
@@ -47,8 +49,9 @@ std::optional<VolumeFacts> VolumeOf(const std::string& path) {
     return std::nullopt;
   if (volume.f_blocks == 0) return std::nullopt;  // Such a file system has no fixed size.
   constexpr uint64_t kLeastInodes = 8;
+  const auto free_bytes = CheckedMul<uint64_t>(volume.f_bavail, volume.f_frsize);
   return VolumeFacts{.device = file.st_dev,
-                     .free_bytes = volume.f_bavail * volume.f_frsize,
+                     .free_bytes = free_bytes.value_or(kUnknownFreeBytes),
                      .lacks_inodes = volume.f_files != 0 && volume.f_favail < kLeastInodes};
 }
 
@@ -166,7 +169,7 @@ void ReserveFile::Grow(uint64_t bytes) {
   const off_t size = ::lseek(descriptor, 0, SEEK_END);
   if (size >= 0 && std::cmp_less(size, bytes) &&
       ::fallocate(descriptor, 0, size, static_cast<off_t>(bytes) - size) != 0 &&
-      errno == EOPNOTSUPP)
+      IsUnsupportedCall(errno))
     WriteIncompressibleBytes(descriptor, static_cast<uint64_t>(size), bytes);
   bytes_.store(static_cast<uint64_t>(std::max<off_t>(::lseek(descriptor, 0, SEEK_END), 0)));
   ::close(descriptor);

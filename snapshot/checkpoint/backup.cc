@@ -11,6 +11,7 @@
 
 #include "aof/read/log_recovery.h"
 #include "aof/read/salvage_files.h"
+#include "aof/volume_quirks.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
@@ -38,7 +39,6 @@ bool ListsSameFile(const CheckpointMetadata& metadata, const CheckpointFileEntry
 
 constexpr char kUnfinishedEnd[] = ".unfinished";
 // Which a file system of its own has from the beginning.
-constexpr char kLostAndFound[] = "lost+found";
 
 // The directory that becomes the backup, or holds the one before.
 class TargetDirectory final : public Backup {
@@ -143,7 +143,8 @@ class TargetDirectory final : public Backup {
     bool empty = true;
     bool more = false;  // than a backup has
     for (const std::string& name : HF_TRY(files_.List(directory_))) {
-      if (name == source_.lock_name || name == kLostAndFound ||
+      if (name == source_.lock_name ||
+          (aof::IsForeignFolder(name) && name != source_.append_dirname) ||
           name == source_.append_dirname + kUnfinishedEnd)
         continue;
       empty = false;

@@ -15,6 +15,7 @@
 
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
+#include "snapshot/env/machine_disk.h"
 #include "snapshot/env/read_ahead_window.h"
 #include "snapshot/env/read_batch.h"
 
@@ -207,7 +208,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 class CachedReadsDisk final : public rocksdb::FileSystemWrapper {
  public:
-  CachedReadsDisk() : FileSystemWrapper(FileSystem::Default()) {}
+  CachedReadsDisk() : FileSystemWrapper(MachineDisk()) {}
   // RocksDB's CheckedCast copies the name, which is too short to need an allocation.
   // NOLINTNEXTLINE(readability-identifier-naming): CheckedCast calls it by this name.
   static const char* kClassName() { return "HfCachedReads"; }

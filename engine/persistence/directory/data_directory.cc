@@ -15,6 +15,7 @@
 #include "aof/format/manifest.h"
 #include "aof/read/log_recovery.h"
 #include "aof/read/single_file.h"
+#include "aof/volume_quirks.h"
 #include "aof/write/borrowing_files.h"
 #include "aof/write/log_writer.h"
 #include "aof/write/reserve_file.h"
@@ -268,6 +269,8 @@ Status DataDirectory::ReadLocation() {
   HF_TRY_STATUS(files.CreateDirectory(LogDirectory()));
   HF_TRY_STATUS(files.SyncDirectory(core_.config().StoreDirectory()));
   OpenReserve();
+  for (const std::string& warning : aof::WarningsOfVolume(LogDirectory()))
+    core_.Report(LogLevel::kWarning, warning);
   if (!location_->has_manifest && !location_->sources.empty()) AdoptSingleFile();
   const bool ours = location_->manifest.hash_key.has_value();
   has_redis_log_ = !ours && !location_->sources.empty();

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "aof/format/manifest.h"
+#include "aof/volume_quirks.h"
 
 namespace holdfast {
 namespace {
@@ -146,7 +147,7 @@ int FileCounter::AddDirectory(const std::string& directory, Time now, const IsFi
   listing.scan = scan_;
   if (!version) return version_error;
   if (!listing.IsReusable(now)) {
-    // Only root may read the lost+found of a directory that is a file system of its own.
+    // Another user may have made a subdirectory that this process cannot read.
     if (const int error = ReadNames(directory, listing); error != 0 && error != EACCES)
       return error;
     listing.read_at = now;
@@ -173,6 +174,7 @@ int FileCounter::AddDirectory(const std::string& directory, Time now, const IsFi
     struct stat facts = {};
     const bool exists = ::lstat(path.c_str(), &facts) == 0;
     if (exists ? S_ISDIR(facts.st_mode) : name.is_directory) {
+      if (aof::IsForeignFolder(name.text)) continue;
       // A directory that has vanished may have been renamed, so its files would be missed.
       if (AddDirectory(path, now, nullptr, found) != 0) return EIO;
       continue;

@@ -7,8 +7,10 @@
 #include <string_view>
 #include <utility>
 
+#include "aof/check/log_target.h"
 #include "aof/format/manifest.h"
 #include "aof/read/log_recovery.h"
+#include "aof/volume_quirks.h"
 #include "engine/scratch/scratch_replay.h"
 #include "engine/support/whole_file.h"
 #include "snapshot/checkpoint/settings_file.h"
@@ -89,8 +91,10 @@ Status FileSources::AddFolder(const std::string& path) {
   }
   if (whole.error().code != ErrorCode::kNotFound) return std::unexpected(whole.error());
   std::vector<std::string> names = HF_TRY(files_.List(path));
-  std::erase_if(names, [](std::string_view name) {
-    return name == "lost+found" || name == kBackupStagingName || name == kBackupLockName;
+  std::erase_if(names, [&](const std::string& name) {
+    // The name of a group may begin with a dot too.
+    if (aof::IsForeignFolder(name) && !aof::FindLog(files_, aof::JoinPath(path, name))) return true;
+    return name == kBackupStagingName || name == kBackupLockName;
   });
   std::ranges::sort(names);
   for (const std::string& name : names) {

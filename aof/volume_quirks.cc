@@ -1,0 +1,65 @@
+#include "aof/volume_quirks.h"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+
+#include "aof/write/reserve_file.h"
+
+namespace holdfast::aof {
+namespace {
+
+bool LacksDirectorySync(const std::string& directory) {
+  const int descriptor = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (descriptor < 0) return false;
+  const bool lacks = ::fsync(descriptor) != 0 && IsUnsupportedCall(errno);
+  ::close(descriptor);
+  return lacks;
+}
+
+}  // namespace
+
+bool IsUnsupportedCall(int error) {
+  return error == EINVAL || error == ENOSYS || error == EOPNOTSUPP;
+}
+
+bool HasUnknownSize(const std::string& path) {
+  return !VolumeOf(path) && ::access(path.c_str(), F_OK) == 0;
+}
+
+bool IsForeignFolder(std::string_view name) {
+  // These are the names of ext4, NetApp over SMB, Synology and Windows.
+  constexpr std::array<std::string_view, 7> kNames = {"lost+found",
+                                                      "~snapshot",
+                                                      "#snapshot",
+                                                      "#recycle",
+                                                      "@eaDir",
+                                                      "$RECYCLE.BIN",
+                                                      "System Volume Information"};
+  // The name of a checkpoint begins with `appendfilename`, which may begin with a dot.
+  return std::ranges::find(kNames, name) != kNames.end() ||
+         (name.starts_with('.') && !name.contains(".checkpoint"));
+}
+
+std::vector<std::string> WarningsOfVolume(const std::string& directory) {
+  std::vector<std::string> warnings;
+  if (HasUnknownSize(directory)) {
+    warnings.push_back(fmt::format(
+        "The volume of {} reports no size, so the store cannot tell when it is nearly full. Set "
+        "max-disk to keep the store within it",
+        directory));
+  }
+  if (LacksDirectorySync(directory)) {
+    warnings.push_back(fmt::format(
+        "The volume of {} cannot sync a directory, so a power failure may lose files that were "
+        "just created or renamed",
+        directory));
+  }
+  return warnings;
+}
+
+}  // namespace holdfast::aof

@@ -8,6 +8,7 @@ A script that waits for that read, or never ends, must still be atomic.
 """
 
 import contextlib
+import os
 import select
 import socket
 import sys
@@ -179,6 +180,17 @@ def case_script_kill(stage):
     eventually("the script is killed", lambda: stage.other.command("SCRIPT", "KILL") == "OK")
     expect("its client is told", b"killed" in stage.client.read_reply())
     expect("the script runs again", stage.client.must(*script) == 11)
+
+
+def case_declared_keys_exceed_the_free_memory(stage):
+    """The texts of scripts cannot be evicted, so each of them leaves less room for the keys."""
+    keys = ["large%d" % i for i in range(32)]
+    stage.client.must("CONFIG", "SET", "maxmemory", "8mb")
+    stage.client.pipeline([("SET", key, os.urandom(50_000)) for key in keys])
+    stage.client.must("DEBUG", "SPILL")
+    for number in range(45):
+        stage.other.must("SCRIPT", "LOAD", "return %d -- %s" % (number, "x" * 200_000))
+        expect("the script runs", stage.client.must("EVAL", "return #KEYS", 32, *keys) == 32)
 
 
 def run(case, options, folder):

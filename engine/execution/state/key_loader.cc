@@ -479,8 +479,11 @@ bool KeyLoader::FetchBeforeScript(Session& session, const PreparedCommand& scrip
   if ((table != nullptr && table->Find(first.ref) != nullptr) ||
       !first.shard->residency->MayBeCold(first.database, first.ref))
     return false;
-  locks.Release();
+  // The key is wanted for this command, and not ahead. Otherwise the script could wait for the
+  // memory that its own keys take, give them up, and read them again for ever.
   session.loads = std::make_shared<LoadSet>(session.load_listener);
+  static_cast<void>(session.loads->Want(keyspace_, first, Need::kRow));
+  locks.Release();
   LookAhead(session, script);
   return true;
 }

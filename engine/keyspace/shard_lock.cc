@@ -20,6 +20,8 @@ constexpr int kMostTurnSleeps = 20;
 void Pause() {
 #if defined(__x86_64__)
   __builtin_ia32_pause();
+#elif defined(__aarch64__)
+  __asm__ __volatile__("isb" ::: "memory");  // On most cores, `yield` takes no time.
 #else
   std::atomic_signal_fence(std::memory_order_seq_cst);
 #endif

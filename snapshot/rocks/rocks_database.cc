@@ -62,6 +62,7 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   table.block_size = kBlockBytes;
   table.index_block_restart_interval = kIndexRestartInterval;
   table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;  // snapshot/sstable/ reads and writes only this format.
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBits));
   // Filters and indexes stay in memory with their open files. IndexMemory limits their size.
   table.cache_index_and_filter_blocks = false;

@@ -9,6 +9,7 @@
 #include <cerrno>
 
 #include "aof/write/reserve_file.h"
+#include "holdfast/check.h"
 
 namespace holdfast::aof {
 namespace {
@@ -24,6 +25,7 @@ bool LacksDirectorySync(const std::string& directory) {
 }  // namespace
 
 bool IsUnsupportedCall(int error) {
+  HF_CHECK(error != 0);
   return error == EINVAL || error == ENOSYS || error == EOPNOTSUPP;
 }
 
@@ -32,6 +34,7 @@ bool HasUnknownSize(const std::string& path) {
 }
 
 bool IsForeignFolder(std::string_view name) {
+  HF_CHECK(!name.empty() && !name.contains('/'));
   // These are the names of ext4, NetApp over SMB, Synology and Windows.
   constexpr std::array<std::string_view, 7> kNames = {"lost+found",
                                                       "~snapshot",

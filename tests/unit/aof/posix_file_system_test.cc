@@ -161,7 +161,12 @@ TEST_F(PosixFileSystemTest, AFullDiskIsNoSpace) {
 TEST_F(PosixFileSystemTest, SyncsAskTheSystem) {
   const auto file = *fs_.Open("/dev/null", {.write = true});
   EXPECT_FALSE(file->Sync());
-  EXPECT_FALSE(fs_.SyncDirectory("/proc"));
+}
+
+// tests/crash/other_volumes_test.py shows that the call is made, and that EIO stays an error.
+TEST_F(PosixFileSystemTest, ADirectoryOnAVolumeThatCannotSyncItIsNoError) {
+  EXPECT_TRUE(fs_.SyncDirectory("/proc"));
+  EXPECT_FALSE(fs_.SyncDirectory(Path("absent")));
 }
 
 TEST_F(PosixFileSystemTest, Directories) {

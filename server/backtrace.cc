@@ -1,6 +1,5 @@
 #include "server/backtrace.h"
 
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <link.h>
@@ -100,18 +99,41 @@ std::string_view ReadableName(std::string_view mangled, NameBuffer& out) {
   return {out.data(), size};
 }
 
+struct LoadedFile {
+  const char* path = nullptr;  // It is empty for the program itself.
+  uintptr_t base = 0;
+};
+
+// `_dl_find_object` would take no lock, but glibc 2.34 lacks it. This lock is recursive, and the
+// loader holds it only while it changes its list.
+std::optional<LoadedFile> FileAt(uintptr_t address) {
+  struct Search {
+    uintptr_t address;
+    std::optional<LoadedFile> found;
+  } search{.address = address, .found = std::nullopt};
+  const auto visit = [](dl_phdr_info* file, size_t /*size*/, void* argument) {
+    Search& state = *static_cast<Search*>(argument);
+    for (const auto& segment : std::span(file->dlpi_phdr, file->dlpi_phnum)) {
+      const uintptr_t offset = state.address - file->dlpi_addr - segment.p_vaddr;
+      if (segment.p_type == PT_LOAD && offset < segment.p_memsz)
+        state.found = LoadedFile{.path = file->dlpi_name, .base = file->dlpi_addr};
+    }
+    return state.found ? 1 : 0;
+  };
+  ::dl_iterate_phdr(visit, &search);
+  return search.found;
+}
+
 void WriteFrame(const ServerLog& log, int number, uintptr_t address) {
   std::string_view file = "?";
   std::string_view function;
   NameBuffer mangled{};
   NameBuffer readable{};
-  // Unlike dladdr, this function takes no lock.
-  if (dl_find_object object{}; ::_dl_find_object(reinterpret_cast<void*>(address), &object) == 0) {
-    const link_map& loaded = *object.dlfo_link_map;
-    const bool is_program = loaded.l_name[0] == '\0';
-    file = is_program ? "holdfast-server" : loaded.l_name;
-    address -= loaded.l_addr;
-    const SymbolFile symbols(is_program ? "/proc/self/exe" : loaded.l_name);
+  if (const std::optional<LoadedFile> loaded = FileAt(address)) {
+    const bool is_program = loaded->path[0] == '\0';
+    file = is_program ? "holdfast-server" : loaded->path;
+    address -= loaded->base;
+    const SymbolFile symbols(is_program ? "/proc/self/exe" : loaded->path);
     function = ReadableName(symbols.FunctionAt(address, mangled), readable);
   }
   std::array<char, 768> line{};

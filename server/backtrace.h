@@ -1,8 +1,8 @@
 // Writes the call stack of a thread that received a fatal signal to the server's log.
 //
 // Function names come from the symbol tables of the program and its libraries, which are read from
-// their files at that moment. Nothing here allocates or takes a lock. A frame whose name cannot be
-// found is shown by its file and offset. A corrupted stack may raise another signal.
+// their files at that moment. Nothing here allocates, and the only lock is the loader's. A frame
+// without a name is shown by its file and offset. A corrupted stack may raise another signal.
 #pragma once
 
 #include "server/process/server_log.h"

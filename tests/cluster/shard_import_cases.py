@@ -8,12 +8,14 @@ import itertools
 import os
 import random
 import select
+import shutil
 import signal
 import socket
 import socketserver
 import subprocess
 import threading
 import time
+from pathlib import Path
 
 from harness import certificates
 from harness.checks import PATIENCE_S, expect
@@ -440,6 +442,16 @@ def case_import_of_backups(stage):
     expect_refusal(single, "cluster upgrade", "import", parts)
     single.tool("upgrade")
     expect_refusal(single, "no part of the sharded backup has", "import", os.path.join(parts, "b"))
+    # A part is no folder of the volume, even if its name begins with a dot and it is damaged.
+    Path(parts, ".snapshot", "hourly.0").mkdir(parents=True)
+    Path(parts, ".DS_Store").write_text("of a file manager")
+    loose = shutil.copytree(parts, parts + "-loose", ignore=shutil.ignore_patterns("a", "b"))
+    for entry in Path(loose).iterdir():
+        if entry.is_file() and entry.name != ".DS_Store":
+            entry.unlink()
+    damaged = shutil.copytree(Path(parts, "b"), Path(loose, ".b"))
+    next(damaged.rglob("appendonly.aof.manifest")).write_text("damage")
+    expect_refusal(single, ".b", "import", loose, "--accept-loss")
     single.tool("import", parts)
     expect("the group is closed", is_error(group.leader().command("DEL", 1, 2), "LOADING"))
     finish(single)

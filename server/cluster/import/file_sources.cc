@@ -23,6 +23,15 @@ std::unexpected<Error> UnusableSource(std::string_view path, std::string_view re
   return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", path, reason));
 }
 
+// The name of a group may begin with a dot too. Its part must be refused if it is damaged.
+bool IsForeign(FileSystem& files, const std::string& folder, const std::string& name) {
+  if (!aof::IsForeignFolder(name)) return false;
+  const std::string path = aof::JoinPath(folder, name);
+  if (!files.List(path)) return true;  // It is a file, or unreadable as lost+found is.
+  const Result<aof::LogTarget> log = aof::FindLog(files, path);
+  return !log && log.error().code == ErrorCode::kNotFound;
+}
+
 Status ReplayWholeFile(FileSystem& files, const std::string& path, ScratchReplay& replay,
                        const SkippedCommands::Report& report_skipped) {
   const bool skips = report_skipped != nullptr;
@@ -92,9 +101,7 @@ Status FileSources::AddFolder(const std::string& path) {
   if (whole.error().code != ErrorCode::kNotFound) return std::unexpected(whole.error());
   std::vector<std::string> names = HF_TRY(files_.List(path));
   std::erase_if(names, [&](const std::string& name) {
-    // The name of a group may begin with a dot too.
-    if (aof::IsForeignFolder(name) && !aof::FindLog(files_, aof::JoinPath(path, name))) return true;
-    return name == kBackupStagingName || name == kBackupLockName;
+    return name == kBackupStagingName || name == kBackupLockName || IsForeign(files_, path, name);
   });
   std::ranges::sort(names);
   for (const std::string& name : names) {

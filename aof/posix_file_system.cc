@@ -21,7 +21,6 @@
 #include <utility>
 
 #include "aof/volume_quirks.h"
-#include "aof/write/reserve_file.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 
@@ -408,10 +407,11 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& path)
 }
 
 Result<uint64_t> PosixFileSystem::FreeBytes(const std::string& directory) {
-  if (const std::optional<VolumeFacts> volume = VolumeOf(directory)) return volume->free_bytes;
-  if (::access(directory.c_str(), F_OK) != 0)
-    return SystemError("stat file system of", directory, errno);
-  return kUnknownFreeBytes;
+  struct statvfs volume = {};
+  if (const int error = MeasureVolume(directory, volume); error != 0)
+    return SystemError("stat file system of", directory, error);
+  if (volume.f_blocks == 0) return kUnknownFreeBytes;
+  return CheckedMul<uint64_t>(volume.f_bavail, volume.f_frsize).value_or(kUnknownFreeBytes);
 }
 
 }  // namespace holdfast::aof

@@ -8,7 +8,6 @@
 #include <array>
 #include <cerrno>
 
-#include "aof/write/reserve_file.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -29,8 +28,19 @@ bool IsUnsupportedCall(int error) {
   return error == EINVAL || error == ENOSYS || error == EOPNOTSUPP;
 }
 
+int MeasureVolume(const std::string& path, struct statvfs& volume) {
+  while (::statvfs(path.c_str(), &volume) != 0) {
+    if (errno == EINTR) continue;
+    if (!IsUnsupportedCall(errno)) return errno;
+    volume = {};
+    return ::access(path.c_str(), F_OK) == 0 ? 0 : errno;
+  }
+  return 0;
+}
+
 bool HasUnknownSize(const std::string& path) {
-  return !VolumeOf(path) && ::access(path.c_str(), F_OK) == 0;
+  struct statvfs volume = {};
+  return MeasureVolume(path, volume) == 0 && volume.f_blocks == 0;
 }
 
 bool IsForeignFolder(std::string_view name) {

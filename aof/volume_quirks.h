@@ -4,6 +4,8 @@
 // These are plain functions, and any thread may call them.
 #pragma once
 
+#include <sys/statvfs.h>
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -19,11 +21,15 @@ inline constexpr uint64_t kUnknownFreeBytes = uint64_t{1} << 60;
 // failed.
 bool IsUnsupportedCall(int error);
 
-// Returns whether the path exists on a volume that reports no size.
+// Calls statvfs, and returns 0 or its errno. A volume that lacks the call gets a size of zero.
+int MeasureVolume(const std::string& path, struct statvfs& volume);
+
+// Returns whether the path exists on a volume that reports no size. An I/O error does not count.
 bool HasUnknownSize(const std::string& path);
 
-// Returns whether a folder with this name belongs to the volume or to another program, as
-// lost+found and .snapshot do. The store leaves it alone, and does not count it as its own.
+// Returns whether a folder or file with this name belongs to the volume or to another program, as
+// lost+found, .snapshot and .DS_Store do. The store leaves it alone, and does not count it as its
+// own.
 bool IsForeignFolder(std::string_view name);
 
 // Returns a sentence for each shortcoming of the directory's volume that an operator should know.

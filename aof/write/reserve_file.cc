@@ -45,8 +45,7 @@ void WriteIncompressibleBytes(int descriptor, uint64_t from, uint64_t end) {
 std::optional<VolumeFacts> VolumeOf(const std::string& path) {
   struct stat file = {};
   struct statvfs volume = {};
-  if (::stat(path.c_str(), &file) != 0 || ::statvfs(path.c_str(), &volume) != 0)
-    return std::nullopt;
+  if (::stat(path.c_str(), &file) != 0 || MeasureVolume(path, volume) != 0) return std::nullopt;
   if (volume.f_blocks == 0) return std::nullopt;  // Such a file system has no fixed size.
   constexpr uint64_t kLeastInodes = 8;
   const auto free_bytes = CheckedMul<uint64_t>(volume.f_bavail, volume.f_frsize);

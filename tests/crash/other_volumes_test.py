@@ -73,6 +73,22 @@ def case_a_failed_sync_stays_an_error(binary, folder):
     expect("it names the cause", "cannot sync directory" in run.stdout + run.stderr)
 
 
+def case_a_failed_measurement_is_not_an_unknown_size(binary, folder):
+    with server_on(binary, folder, STATVFS_ERRNO=errno.EIO) as server:
+        expect("the volume does not count as one without a size",
+               "reports no size" not in server.output())
+
+
+def case_a_cache_on_a_volume_without_a_size(binary, folder):
+    limit = 8 << 20
+    with server_on(binary, folder, "--max-disk", str(limit), "--max-disk-policy", "drop-coldest",
+                   STATVFS_ERRNO=0) as server:
+        fill(server)
+        must(server, "SAVE")
+        eventually("max-disk deletes keys", lambda: must(server, "DBSIZE") < KEYS, PATIENCE_S)
+        expect("writes go on", fill(server))
+
+
 def case_a_secret_is_not_written_into_a_readable_leftover(binary, folder):
     file = Path(folder, "holdfast.conf")
     file.write_text("maxclients 100\n")

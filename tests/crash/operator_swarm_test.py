@@ -206,7 +206,8 @@ def summarize(counts, found, seconds):
              sum(os.times()[:4]) / counts["seeds"], counts["writes"], counts["failovers"],
              counts["interrupted synchronizations"], counts["backups"], counts["refused backups"]))
     print("restores: " + ", ".join("%d %s" % (counts[name], name) for name in (
-        "steps of the clock", "damaged histories", "replaced directories", "refused restores")))
+        "steps of the clock", "damaged histories", "replaced directories", "refused restores",
+        "empty restores")))
     print("operations: " + ", ".join("%s %d" % (name, counts[name]) for name in sorted(
         set().union(*OPERATIONS.values())) if counts[name]))
     ignored = collections.defaultdict(list)

@@ -7,7 +7,7 @@ import tempfile
 import time
 
 from operator_swarm import history_faults
-from operator_swarm.ledger import State, numbers_in
+from operator_swarm.ledger import Contents, State, numbers_in
 from operator_swarm.servers import Member
 from swarm.finding import Finding, short
 
@@ -90,6 +90,10 @@ def restore(deployment, server, when, output):
     what = "the output of --at %s %s on %s" % (when, " ".join(output), server)
     run = history_faults.run_aof_check("--at", when, *output, path, server.folder)
     deployment.note("%s: status %d" % (what, run.returncode))
+    if "--match" in output and "no key matched at that time" in run.stderr:
+        # The first position of a history may be the empty store, and then no file is written.
+        deployment.counts["empty restores"] += 1
+        return Contents({}, collections.Counter(), 0, 0), run.stdout + run.stderr
     is_done = run.returncode == 0 or (os.path.exists(path) and "torn end" in run.stdout)
     contents = deployment.backups.verify(path, set(), what).contents if is_done else None
     return contents, run.stdout + run.stderr

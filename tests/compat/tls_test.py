@@ -85,7 +85,7 @@ def shown_name(port, name, folder):
             file.write(wrapped.getpeercert(binary_form=True))
     text = subprocess.run(["openssl", "x509", "-inform", "DER", "-in", path, "-noout", "-subject"],
                           capture_output=True, check=True).stdout.decode()
-    return text.partition("CN = ")[2].strip()
+    return text.replace(" = ", "=").partition("CN=")[2].strip()  # OpenSSL 3.2 has no spaces.
 
 
 def case_clients(setup, _):

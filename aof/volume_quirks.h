@@ -4,12 +4,12 @@
 // These are plain functions, and any thread may call them.
 #pragma once
 
-#include <sys/statvfs.h>
-
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
+
+struct statvfs;
 
 namespace holdfast::aof {
 

@@ -15,7 +15,6 @@
 #include <filesystem>
 #include <system_error>
 
-#include "aof/volume_quirks.h"
 #include "engine/config/config.h"
 #include "engine/persistence/directory/data_directory.h"
 
@@ -89,11 +88,8 @@ std::optional<std::string> WarningOfRootFiles(const std::string& directory) {
       directory, std::filesystem::directory_options::skip_permission_denied, error);
   for (; !error && entry != end(entry); entry.increment(error)) {
     const std::filesystem::path& path = entry->path();
-    if (aof::IsForeignFolder(path.filename().native())) {
-      entry.disable_recursion_pending();
+    if (::lstat(path.c_str(), &info) != 0 || info.st_uid != 0 || path.filename() == "lost+found")
       continue;
-    }
-    if (::lstat(path.c_str(), &info) != 0 || info.st_uid != 0) continue;
     return fmt::format(
         "{0} belongs to root. Before a server starts as the user {1}, run 'chown -R {1} {2}'.",
         path.string(), owner, directory);

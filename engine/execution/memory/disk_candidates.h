@@ -62,6 +62,8 @@ class DiskCandidates {
   void EndDeletions();
   // A pause, the log or the loss of leadership has prevented deletions for too long.
   bool has_given_up() const { return has_given_up_; }
+  eviction::Policy policy() const { return policy_; }
+  UnixMs now_ms() const { return now_ms_; }
 
  private:
   struct Part {

@@ -111,21 +111,25 @@ EvictionThreshold CacheSample::ThresholdFor(double share) const {
   return {worths_.ThresholdFor(share * static_cast<double>(worths_.bytes())), random_};
 }
 
-// The tables of rows add indexes and filters to them, and may compress their blocks. The sweeps
-// know most of the dead strings, and the sample also shows the others.
-uint64_t CacheSample::LiveBytes(const snapshot::LiveTierLayout& layout) const {
+uint64_t CacheSample::DeadBytes(uint64_t file_bytes, double sampled_bytes) const {
+  return static_cast<uint64_t>(
+      std::max(static_cast<double>(file_bytes) - sampled_bytes / coverage_, 0.0));
+}
+
+// The tables of rows add indexes and filters to them, and may compress their blocks.
+uint64_t CacheSample::DeadRowBytes(const snapshot::LiveTierLayout& layout) const {
   const double stored_share =
       static_cast<double>(layout.row_bytes + 1) / static_cast<double>(layout.raw_row_bytes + 1);
-  const auto dead_bytes = [this](uint64_t file_bytes, double sampled_bytes) {
-    return static_cast<uint64_t>(
-        std::max(static_cast<double>(file_bytes) - sampled_bytes / coverage_, 0.0));
-  };
-  const uint64_t dead_rows = dead_bytes(layout.row_bytes + layout.spill_bytes,
-                                        stored_share * static_cast<double>(row_bytes_));
+  return DeadBytes(layout.row_bytes + layout.spill_bytes,
+                   stored_share * static_cast<double>(row_bytes_));
+}
+
+// The sweeps know most of the dead strings, and the sample also shows the others.
+uint64_t CacheSample::LiveBytes(const snapshot::LiveTierLayout& layout) const {
   const uint64_t dead_pieces = std::max(
       std::min(snapshot::EvictionStep::KnownDeadBytes(tier_), layout.piece_bytes),
-      KnowsStrings() ? dead_bytes(layout.string_bytes, static_cast<double>(string_bytes_)) : 0);
-  return layout.bytes - layout.erased_long_value_bytes - dead_rows - dead_pieces;
+      KnowsStrings() ? DeadBytes(layout.string_bytes, static_cast<double>(string_bytes_)) : 0);
+  return layout.bytes - layout.erased_long_value_bytes - DeadRowBytes(layout) - dead_pieces;
 }
 
 }  // namespace holdfast

@@ -2,7 +2,7 @@
 // delete keys, and how much of the tier is live. Each key has the same chance to be in the sample,
 // whatever its database and its hash tag.
 //
-// An object serves one step, on a thread that holds no lock. It reads the tier.
+// An object takes one sample, on a thread that holds no lock. It reads the tier.
 #pragma once
 
 #include <cstdint>
@@ -47,10 +47,12 @@ class CacheSample {
   EvictionThreshold ThresholdFor(double share) const;
   // Large collections and strings above 1 MiB are not sampled, and count with their files.
   uint64_t LiveBytes(const snapshot::LiveTierLayout& layout) const;
+  uint64_t DeadRowBytes(const snapshot::LiveTierLayout& layout) const;
 
  private:
   Status Draw(double chance, DiskCandidates& candidates, const std::function<Status()>& go_on);
   bool KnowsStrings() const;
+  uint64_t DeadBytes(uint64_t file_bytes, double sampled_bytes) const;
   void Add(const DiskCandidates::Key& key);
 
   keyspace::Keyspace& keyspace_;

@@ -44,7 +44,7 @@ uint64_t BytesOfRangesIn(const std::vector<snapshot::RangeCleaner::RowRange>& ra
 
 Result<RowEvictor::Outcome> RowEvictor::Step(DiskCandidates& candidates,
                                              const std::optional<EvictionThreshold>& threshold,
-                                             const StepHooks& hooks) {
+                                             const StepHooks& hooks, bool merges) {
   const uint64_t range_bytes = hooks.cleaner.range_bytes;
   if (pass_.empty()) HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
   const std::vector<snapshot::RangeCleaner::RowRange> ranges = cleaner_.RowRanges(range_bytes);
@@ -70,9 +70,11 @@ Result<RowEvictor::Outcome> RowEvictor::Step(DiskCandidates& candidates,
                         static_cast<double>(BytesOfRangesIn(ranges, {}, std::nullopt) + 1);
   outcome.ends_pass = next_ == pass_.size();
   if (deletion && deletion->keys > 0) HF_TRY_STATUS(hooks.land_deletions());
-  HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
-  for (const auto& [from, end] : taken)
-    outcome.freed_bytes += HF_TRY(cleaner_.MergeRows(from, end, hooks.cleaner));
+  if (merges) {
+    HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
+    for (const auto& [from, end] : taken)
+      outcome.freed_bytes += HF_TRY(cleaner_.MergeRows(from, end, hooks.cleaner));
+  }
   if (!deletion) return outcome;
   outcome.deleted_keys = deletion->keys;
   // The sweeps free the space of large keys later.

@@ -40,8 +40,10 @@ class RowEvictor {
       : keyspace_(keyspace), tier_(tier), cleaner_(cleaner), random_(random) {}
 
   // Without a threshold, it deletes no key, and frees only outdated rows.
+  // Without `merges`, the deleted rows keep their space until a later pass.
   Result<Outcome> Step(DiskCandidates& candidates,
-                       const std::optional<EvictionThreshold>& threshold, const StepHooks& hooks);
+                       const std::optional<EvictionThreshold>& threshold, const StepHooks& hooks,
+                       bool merges);
 
  private:
   using Position = std::optional<snapshot::RowPosition>;  // Null lies behind all rows.

@@ -6,6 +6,7 @@
 
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
+#include "engine/keyspace/shard_size.h"
 #include "engine/tier/cold_tier.h"
 #include "snapshot/rocks/after_snapshot.h"
 
@@ -31,6 +32,14 @@ double ShareBelowThreshold(const snapshot::LiveTierLayout& layout) {
       static_cast<double>(layout.string_bytes) / static_cast<double>(layout.bytes + 1));
 }
 
+// Among long strings, most policies keep the short keys, so a pass changes few rows. Rewriting all
+// of them each time would free almost nothing.
+bool AreRowsWorthMerging(const CacheSample& sample, const snapshot::LiveTierLayout& layout) {
+  constexpr uint64_t kToleratedDeadPartOfTier = 20;
+  return layout.row_bytes > layout.bytes / 4 ||
+         sample.DeadRowBytes(layout) > layout.bytes / kToleratedDeadPartOfTier;
+}
+
 }  // namespace
 
 SteadyEvictor::SteadyEvictor(Execution& execution, snapshot::RangeCleaner& cleaner)
@@ -42,24 +51,21 @@ SteadyEvictor::SteadyEvictor(Execution& execution, snapshot::RangeCleaner& clean
 // Rows and strings make their passes at the same pace, so each key faces the threshold equally
 // often.
 Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const StepHooks& hooks) {
-  constexpr uint64_t kToleratedPartInSpillLog = 128;
   if (HF_TRY(snapshot::EvictionStep(tier_).CleanWithoutDeleting())) return Outcome();
   DiskCandidates candidates(execution_);
   if (!candidates.Begin(bounds.room_bytes)) return Outcome{.works = false};
-  // The rows of the spill log are not compressed, and would seem too large.
-  if (const auto before = tier_.Layout();
-      before.spill_bytes > before.bytes / kToleratedPartInSpillLog)
-    HF_TRY_STATUS(tier_.Flush());
-  CacheSample sample(execution_.core().keyspace(), tier_, random_);
-  HF_TRY_STATUS(sample.Take(candidates, hooks.go_on));
-  if (!sample.has_candidates()) return Outcome{.works = false};
+  if (!HasCurrentSurvey(candidates)) HF_TRY_STATUS(TakeSurvey(candidates, hooks));
+  if (!survey_) return Outcome{.works = false};
   const snapshot::LiveTierLayout layout = tier_.Layout();
-  const uint64_t live_bytes = EstimateLiveBytes(sample.LiveBytes(layout), layout.bytes);
+  const auto live_bytes =
+      static_cast<uint64_t>(survey_->live_share * static_cast<double>(layout.bytes));
   Outcome outcome{.live_bytes = live_bytes};
-  if (live_bytes > bounds.most_bytes) return outcome;
+  if (live_bytes > bounds.most_bytes) {
+    survey_.reset();
+    return outcome;
+  }
   Context context{candidates, std::nullopt, bounds.room_bytes, hooks, outcome};
-  if (live_bytes > bounds.least_bytes)
-    context.threshold.emplace(sample.ThresholdFor(ShareBelowThreshold(layout)));
+  if (live_bytes > bounds.least_bytes) context.threshold.emplace(survey_->threshold);
   if (layout.string_bytes == 0 || due_share_of_rows_ > 0) HF_TRY_STATUS(CleanRows(context));
   if (layout.string_bytes == 0) {
     due_share_of_rows_ = 0;
@@ -71,18 +77,53 @@ Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const S
   return outcome;
 }
 
+// A step of long strings takes only a few keys, so a sample for each would cost more than the step.
+// The worths of another policy or of a much later time are not comparable, and after many deletions
+// the share of live data is too high.
+bool SteadyEvictor::HasCurrentSurvey(const DiskCandidates& candidates) const {
+  constexpr int64_t kLongestUseMs = 5000;
+  constexpr uint64_t kToleratedPartOfKeys = 16;
+  return survey_ && survey_->bytes_left > 0 && survey_->policy == candidates.policy() &&
+         std::abs(candidates.now_ms() - survey_->taken_ms) < kLongestUseMs &&
+         keyspace::CountStoredKeys(execution_.core().keyspace()) >=
+             survey_->keys - survey_->keys / kToleratedPartOfKeys;
+}
+
+Status SteadyEvictor::TakeSurvey(DiskCandidates& candidates, const StepHooks& hooks) {
+  constexpr uint64_t kToleratedPartInSpillLog = 128;
+  constexpr uint64_t kSamplesPerPass = 8;
+  survey_.reset();
+  // The rows of the spill log are not compressed, and would seem too large.
+  if (const auto before = tier_.Layout();
+      before.spill_bytes > before.bytes / kToleratedPartInSpillLog)
+    HF_TRY_STATUS(tier_.Flush());
+  keyspace::Keyspace& keyspace = execution_.core().keyspace();
+  CacheSample sample(keyspace, tier_, random_);
+  HF_TRY_STATUS(sample.Take(candidates, hooks.go_on));
+  if (!sample.has_candidates()) return {};
+  const snapshot::LiveTierLayout layout = tier_.Layout();
+  survey_.emplace(Survey{.threshold = sample.ThresholdFor(ShareBelowThreshold(layout)),
+                         .live_share = EstimateLiveShare(sample.LiveBytes(layout), layout.bytes),
+                         .merges_rows = AreRowsWorthMerging(sample, layout),
+                         .policy = candidates.policy(),
+                         .taken_ms = candidates.now_ms(),
+                         .keys = keyspace::CountStoredKeys(keyspace),
+                         .bytes_left = layout.string_bytes / kSamplesPerPass});
+  return {};
+}
+
 // One sample can be too high by chance, and the average lags behind deletions. Neither may cost
 // keys, so the lower one counts.
-uint64_t SteadyEvictor::EstimateLiveBytes(uint64_t sampled_bytes, uint64_t tier_bytes) {
+double SteadyEvictor::EstimateLiveShare(uint64_t sampled_bytes, uint64_t tier_bytes) {
   constexpr double kWeightOfSample = 0.25;
   const double share = static_cast<double>(sampled_bytes) / static_cast<double>(tier_bytes + 1);
   live_share_ = std::lerp(live_share_.value_or(share), share, kWeightOfSample);
-  return static_cast<uint64_t>(std::min(share, *live_share_) * static_cast<double>(tier_bytes));
+  return std::min(share, *live_share_);
 }
 
 Status SteadyEvictor::CleanRows(Context& context) {
-  const RowEvictor::Outcome rows =
-      HF_TRY(rows_.Step(context.candidates, context.threshold, context.hooks));
+  const RowEvictor::Outcome rows = HF_TRY(
+      rows_.Step(context.candidates, context.threshold, context.hooks, survey_->merges_rows));
   due_share_of_rows_ -= rows.taken_share;
   context.outcome.ends_pass = rows.ends_pass;
   context.outcome.deleted_keys += rows.deleted_keys;
@@ -146,6 +187,7 @@ std::vector<uint64_t> SteadyEvictor::DeleteStrings(const snapshot::EvictionStep:
 
 void SteadyEvictor::NoteYield(uint64_t taken_bytes, uint64_t freed_bytes, Outcome& outcome) {
   outcome.freed_bytes += freed_bytes;
+  if (survey_) survey_->bytes_left -= std::min(survey_->bytes_left, taken_bytes);
   fruitless_bytes_ += taken_bytes;
   fruitless_bytes_ -= std::min(fruitless_bytes_, kLeastFreedPartOfPass * freed_bytes);
   const snapshot::LiveTierLayout layout = tier_.Layout();

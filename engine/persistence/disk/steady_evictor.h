@@ -1,5 +1,5 @@
-// Frees space in a full cache, in small steps. A step samples the keys to find a threshold of
-// worth. It then takes the oldest tables of separate strings (snapshot/rocks/eviction_step.h) or
+// Frees space in a full cache, in small steps. A sample of the keys gives a threshold of
+// worth. A step takes the oldest tables of separate strings (snapshot/rocks/eviction_step.h) or
 // a few ranges of rows (row_evictor.h), deletes the keys in them that lie below the threshold,
 // and rewrites the tables with the rest. resources.md, "Evicting in steps", has the rules.
 //
@@ -50,7 +50,21 @@ class SteadyEvictor {
     Outcome& outcome;
   };
 
-  uint64_t EstimateLiveBytes(uint64_t sampled_bytes, uint64_t tier_bytes);
+  // This is what a sample has shown, and the state of the store at that time.
+  struct Survey {
+    EvictionThreshold threshold;
+    double live_share = 0;
+    bool merges_rows = true;
+    eviction::Policy policy;
+    UnixMs taken_ms = 0;
+    uint64_t keys = 0;
+    uint64_t bytes_left = 0;  // Steps may take tables of this size before the next sample.
+  };
+
+  bool HasCurrentSurvey(const DiskCandidates& candidates) const;
+  // Leaves `survey_` empty if no key may be deleted.
+  Status TakeSurvey(DiskCandidates& candidates, const StepHooks& hooks);
+  double EstimateLiveShare(uint64_t sampled_bytes, uint64_t tier_bytes);
   Status CleanRows(Context& context);
   Status CleanStrings(snapshot::EvictionStep& step, Context& context);
   static std::vector<uint64_t> DeleteStrings(const snapshot::EvictionStep::Tables& tables,
@@ -63,6 +77,7 @@ class SteadyEvictor {
   RowEvictor rows_;
   // The strings are ahead of the rows by this share of a pass.
   double due_share_of_rows_ = 0;
+  std::optional<Survey> survey_;
   std::optional<double> live_share_;  // This is the average of the last samples.
   uint64_t fruitless_bytes_ = 0;      // Tables of this size were taken without freeing enough.
 };

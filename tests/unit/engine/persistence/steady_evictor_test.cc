@@ -228,6 +228,44 @@ TEST_F(SteadyEvictorTest, OutdatedRowsAreFreedAndCostNoKey) {
   EXPECT_LT(tier().live_tier().Layout().bytes, 2 * kKeys * kBytes);
 }
 
+// The tables are so small that one sample would serve several steps.
+TEST_F(SteadyEvictorTest, AfterManyDeletionsAnEarlierSampleCostsNoKey) {
+  constexpr int kStrings = 2 * kKeys;
+  constexpr uint64_t kLeastBytes = kStrings * kStringBytes * 3 / 4;
+  Open("allkeys-random");
+  tier().live_tier().SetTableBytes(8 * kStringBytes);
+  FillStrings("page", kStrings);
+  Spill();
+  SteadyEvictor evictor = NewEvictor();
+  EXPECT_GT(Step(evictor, kLeastBytes).live_bytes.value_or(0), kLeastBytes);
+  ForEach("DEL", "page");
+  ASSERT_TRUE(LandDeletions());
+  const int left = Left("page", kStrings);
+  for (int steps = 0; steps < 4; ++steps) Step(evictor, kLeastBytes);
+  EXPECT_EQ(Left("page", kStrings), left);
+}
+
+// The rows are less than a quarter of the tier, so they are merged only because many are dead.
+TEST_F(SteadyEvictorTest, OutdatedRowsAmongLongStringsAreFreed) {
+  constexpr size_t kBytes = 1000;
+  Open("allkeys-lru");
+  tier().live_tier().SetRangeBytes(kRangeBytes);
+  FillStrings("page", 2 * kKeys);
+  for (int version = 0; version < 3; ++version) {
+    for (int n = 0; n < kKeys; ++n)
+      Run(fmt::format("SET row:{} {}", n, Noise(kBytes + n).substr(n)));
+    Spill();
+    ASSERT_TRUE(tier().live_tier().Flush());
+  }
+  SteadyEvictor evictor = NewEvictor();
+  const auto is_merged = [this] {
+    return tier().live_tier().Layout().row_bytes < 5 * kKeys * kBytes / 2;
+  };
+  for (int steps = 0; steps < 200 && !is_merged(); ++steps) Step(evictor, kRoomBytes);
+  EXPECT_TRUE(is_merged());
+  EXPECT_EQ(Left("row"), kKeys);
+}
+
 // The list that is in use has most of the bytes, so it would decide a threshold that counted it.
 TEST_F(SteadyEvictorTest, ALargeCollectionStaysWhileItIsInUse) {
   constexpr int kPages = 60;

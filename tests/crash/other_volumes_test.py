@@ -84,7 +84,7 @@ def case_a_cache_on_a_volume_without_a_size(binary, folder):
     with server_on(binary, folder, "--max-disk", str(limit), "--max-disk-policy", "drop-coldest",
                    STATVFS_ERRNO=0) as server:
         fill(server)
-        must(server, "SAVE")
+        must(server, "DEBUG", "SPILL")
         eventually("max-disk deletes keys", lambda: must(server, "DBSIZE") < KEYS, PATIENCE_S)
         expect("writes go on", fill(server))
 

@@ -124,6 +124,7 @@ void ColdTier::SetCompactionRate(int64_t bytes_per_s) {
 }
 
 void ColdTier::Start() {
+  MeasureMemory();  // Otherwise a replay or the warm-up could take the tier's share of the limit.
   writes_->Start();
   reads_->Start();
   sweep_thread_.Start({.name = "cold-sweep",
@@ -361,6 +362,12 @@ uint64_t ColdTier::WorkingBytes() const {
   return budget.limited() ? std::min(kMostWorkingBytes, budget.limit() / kWorkingPart) : 0;
 }
 
+void ColdTier::MeasureMemory() {
+  const uint64_t measured = tier_->Figures().memory_bytes + references_.MemoryBytes();
+  held_bytes_.store(NextHeldBytes(core_.keyspace().budget(), held_bytes_.load(), measured));
+  CountMemory();
+}
+
 void ColdTier::CountMemory() {
   const std::lock_guard lock(count_mutex_);
   const auto bytes = static_cast<int64_t>(held_bytes_.load() + WorkingBytes());
@@ -368,9 +375,7 @@ void ColdTier::CountMemory() {
 }
 
 // This cannot wait for Housekeep: the share of the old limit may exceed the whole new one.
-void ColdTier::FollowMemoryLimit() {
-  if (MemoryIsCounted()) CountMemory();
-}
+void ColdTier::FollowMemoryLimit() { CountMemory(); }
 
 void ColdTier::FollowSpills(int64_t now_ns) {
   const uint64_t ahead = spill_pace_.Update(now_ns, writes_->Figures().spilled_bytes);
@@ -380,10 +385,7 @@ void ColdTier::FollowSpills(int64_t now_ns) {
   eviction::MemoryBudget& budget = core_.keyspace().budget();
   if (core_.eviction_rules().Get().spills) budget.SetAhead(ahead);
   if (!core_.eviction_rules().Get().spills) budget.SetAhead(0);
-  if (budget.ahead() == 0 || !MemoryIsCounted()) return;
-  const uint64_t measured = tier_->Figures().memory_bytes + references_.MemoryBytes();
-  held_bytes_.store(NextHeldBytes(budget, held_bytes_.load(), measured));
-  CountMemory();
+  if (budget.ahead() != 0) MeasureMemory();
 }
 
 ColdTier::Work ColdTier::WorkDone() const {
@@ -396,11 +398,7 @@ ColdTier::Work ColdTier::WorkDone() const {
 void ColdTier::Housekeep() {
   const eviction::MemoryBudget& budget = core_.keyspace().budget();
   tier_->SetMemoryLimit(budget.limited() ? budget.limit() : 0);
-  const uint64_t measured = tier_->Figures().memory_bytes + references_.MemoryBytes();
-  held_bytes_.store(MemoryIsCounted() ? NextHeldBytes(budget, held_bytes_.load(), measured)
-                                      : measured);
-  CountMemory();
-  counted_.store(true, std::memory_order_release);
+  MeasureMemory();
   SweepSome();
   filter_builder_.BuildSome(core_.keyspace(), *tier_);
   const bool full = writes_->Failing() && writes_->LastError().code == ErrorCode::kNoSpace;

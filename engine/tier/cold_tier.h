@@ -96,8 +96,6 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
                    uint64_t longest, const TakeOrdered& take);
   // Reads the loads on this thread as background work, for which clients' reads do not wait.
   void ReadInBackground(keyspace::LoadSet& loads);
-  // Housekeep has told the budget what the tier holds: before, memory looks emptier than it is.
-  bool MemoryIsCounted() const { return counted_.load(std::memory_order_acquire); }
   // Of others than these: loads that wait, and keys that were read so far.
   uint64_t ReadsWaiting() const { return reads_->Waiting(); }
   uint64_t KeysRead() const { return reads_->KeysRead(); }
@@ -169,6 +167,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
  private:
   ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier);
   uint64_t WorkingBytes() const;
+  void MeasureMemory();
   void CountMemory();
   void SweepSome();
   Status ReadRows(uint64_t longest, const TakeOrdered& take,
@@ -193,10 +192,9 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::unique_ptr<ColdWrites> writes_;
   std::unique_ptr<ColdReads> reads_;
   KeyCounter key_counter_;
-  std::atomic<uint64_t> held_bytes_{0};    // as Housekeep last measured them
+  std::atomic<uint64_t> held_bytes_{0};    // as of the last MeasureMemory
   std::mutex count_mutex_;                 // serializes CountMemory
   std::atomic<int64_t> counted_bytes_{0};  // changed by CountMemory alone
-  std::atomic<bool> counted_{false};
   std::atomic<bool> holds_writers_{false};
   ValueSweepSchedule value_sweep_;    // Only Housekeep uses it.
   ColdFilterBuilder filter_builder_;  // Only Housekeep uses it.

@@ -40,7 +40,6 @@ constexpr uint64_t kMostPasses = 4;
 constexpr uint64_t kRowsPerKeyOfPass = 4;
 constexpr auto kClientsPause = std::chrono::microseconds(200);
 constexpr int kMostClientsPauses = 100;
-constexpr auto kCountPause = std::chrono::milliseconds(5);
 constexpr auto kEvictionPause = std::chrono::milliseconds(2);
 constexpr int kMostEvictionPauses = 2500;
 
@@ -110,15 +109,11 @@ bool WarmUp::Pause(Clock::duration time) {
 
 void WarmUp::Run(const std::string& path) {
   NameThisThread("warm-up");
-  Clock::time_point started = Clock::now();
+  const Clock::time_point started = Clock::now();
   const auto ended = [&]() -> Result<End> {
     // It is opened first, because the next snapshot removes the file.
     Result<std::unique_ptr<HotListReader>> list = nullptr;
     if (!path.empty()) list = HotListReader::Open(core_.file_system(), path);
-    while (!tier_.MemoryIsCounted()) {
-      if (!Pause(kCountPause)) return End::kStopped;
-    }
-    started = Clock::now();
     return WarmBoth(path, std::move(list));
   }();
   record_.reset();

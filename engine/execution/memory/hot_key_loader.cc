@@ -26,7 +26,7 @@ HotKeyLoader::~HotKeyLoader() = default;
 bool HotKeyLoader::MayLoad() const {
   Core& core = execution_.core();
   return warm_up_ != nullptr && !warm_up_->Unfinished() && core.eviction_rules().Get().spills &&
-         core.config().Bool("warmup") && execution_.cold_tier()->MemoryIsCounted();
+         core.config().Bool("warmup");
 }
 
 // One eviction frees this much. Twice as much may be loaded in a second.

@@ -14,6 +14,7 @@
 #include "aof/posix_file_system.h"
 #include "aof/read/log_recovery.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/tier/cold_tier.h"
 #include "tests/unit/engine/tier_fixture.h"
 #include "tests/unit/snapshot/rdb/rdb_text.h"
 
@@ -216,6 +217,20 @@ class TierImportTest : public TierFixture<WatchedFiles> {
   SystemClock real_clock_;
   SystemRandom random_;
 };
+
+// If it were added later, the import might already have taken its share of the limit.
+TEST_F(TierImportTest, TheMemoryOfTheTierCountsBeforeTheFirstKey) {
+  MakeSource(/*keys=*/10, /*log=*/false);
+  auto store = Create(Importing(dump()));
+  ASSERT_TRUE(store) << store.error().message;
+  uint64_t least = UINT64_MAX;
+  files_.at_read = [&] { least = std::min(least, (*store)->cold_tier()->MemoryBytes()); };
+  const Status recovered = (*store)->Recover();
+  files_.at_read = nullptr;
+  ASSERT_TRUE(recovered) << recovered.error().message;
+  EXPECT_GE(least, kLimit / 16);
+  EXPECT_LT(least, kLimit);
+}
 
 TEST_F(TierImportTest, MemoryStaysWithinItsLimit) {
   for (const bool log : {false, true}) {

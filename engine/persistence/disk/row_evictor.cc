@@ -77,7 +77,7 @@ Result<RowEvictor::Outcome> RowEvictor::Step(DiskCandidates& candidates,
   }
   if (!deletion) return outcome;
   outcome.deleted_keys = deletion->keys;
-  // The sweeps free the space of large keys later.
+  // The sweeps free the space of large keys later, and a later pass that of unmerged rows.
   outcome.freed_bytes = std::max(outcome.freed_bytes, deletion->bytes);
   return outcome;
 }

@@ -54,18 +54,18 @@ Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const S
   if (HF_TRY(snapshot::EvictionStep(tier_).CleanWithoutDeleting())) return Outcome();
   DiskCandidates candidates(execution_);
   if (!candidates.Begin(bounds.room_bytes)) return Outcome{.works = false};
-  if (!HasCurrentSurvey(candidates)) HF_TRY_STATUS(TakeSurvey(candidates, hooks));
-  if (!survey_) return Outcome{.works = false};
+  if (!HasCurrentSample(candidates)) HF_TRY_STATUS(TakeSample(candidates, hooks));
+  if (!last_sample_) return Outcome{.works = false};
   const snapshot::LiveTierLayout layout = tier_.Layout();
   const auto live_bytes =
-      static_cast<uint64_t>(survey_->live_share * static_cast<double>(layout.bytes));
+      static_cast<uint64_t>(last_sample_->live_share * static_cast<double>(layout.bytes));
   Outcome outcome{.live_bytes = live_bytes};
   if (live_bytes > bounds.most_bytes) {
-    survey_.reset();
+    last_sample_.reset();
     return outcome;
   }
   Context context{candidates, std::nullopt, bounds.room_bytes, hooks, outcome};
-  if (live_bytes > bounds.least_bytes) context.threshold.emplace(survey_->threshold);
+  if (live_bytes > bounds.least_bytes) context.threshold.emplace(last_sample_->threshold);
   if (layout.string_bytes == 0 || due_share_of_rows_ > 0) HF_TRY_STATUS(CleanRows(context));
   if (layout.string_bytes == 0) {
     due_share_of_rows_ = 0;
@@ -80,19 +80,20 @@ Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const S
 // A step of long strings takes only a few keys, so a sample for each would cost more than the step.
 // The worths of another policy or of a much later time are not comparable, and after many deletions
 // the share of live data is too high.
-bool SteadyEvictor::HasCurrentSurvey(const DiskCandidates& candidates) const {
+bool SteadyEvictor::HasCurrentSample(const DiskCandidates& candidates) const {
   constexpr int64_t kLongestUseMs = 5000;
   constexpr uint64_t kToleratedPartOfKeys = 16;
-  return survey_ && survey_->bytes_left > 0 && survey_->policy == candidates.policy() &&
-         std::abs(candidates.now_ms() - survey_->taken_ms) < kLongestUseMs &&
+  return last_sample_ && last_sample_->bytes_left > 0 &&
+         last_sample_->policy == candidates.policy() &&
+         std::abs(candidates.now_ms() - last_sample_->taken_ms) < kLongestUseMs &&
          keyspace::CountStoredKeys(execution_.core().keyspace()) >=
-             survey_->keys - survey_->keys / kToleratedPartOfKeys;
+             last_sample_->keys - last_sample_->keys / kToleratedPartOfKeys;
 }
 
-Status SteadyEvictor::TakeSurvey(DiskCandidates& candidates, const StepHooks& hooks) {
+Status SteadyEvictor::TakeSample(DiskCandidates& candidates, const StepHooks& hooks) {
   constexpr uint64_t kToleratedPartInSpillLog = 128;
   constexpr uint64_t kSamplesPerPass = 8;
-  survey_.reset();
+  last_sample_.reset();
   // The rows of the spill log are not compressed, and would seem too large.
   if (const auto before = tier_.Layout();
       before.spill_bytes > before.bytes / kToleratedPartInSpillLog)
@@ -100,15 +101,17 @@ Status SteadyEvictor::TakeSurvey(DiskCandidates& candidates, const StepHooks& ho
   keyspace::Keyspace& keyspace = execution_.core().keyspace();
   CacheSample sample(keyspace, tier_, random_);
   HF_TRY_STATUS(sample.Take(candidates, hooks.go_on));
+  ++samples_taken_;
   if (!sample.has_candidates()) return {};
   const snapshot::LiveTierLayout layout = tier_.Layout();
-  survey_.emplace(Survey{.threshold = sample.ThresholdFor(ShareBelowThreshold(layout)),
-                         .live_share = EstimateLiveShare(sample.LiveBytes(layout), layout.bytes),
-                         .merges_rows = AreRowsWorthMerging(sample, layout),
-                         .policy = candidates.policy(),
-                         .taken_ms = candidates.now_ms(),
-                         .keys = keyspace::CountStoredKeys(keyspace),
-                         .bytes_left = layout.string_bytes / kSamplesPerPass});
+  last_sample_.emplace(
+      SampleResult{.threshold = sample.ThresholdFor(ShareBelowThreshold(layout)),
+                   .live_share = EstimateLiveShare(sample.LiveBytes(layout), layout.bytes),
+                   .merges_rows = AreRowsWorthMerging(sample, layout),
+                   .policy = candidates.policy(),
+                   .taken_ms = candidates.now_ms(),
+                   .keys = keyspace::CountStoredKeys(keyspace),
+                   .bytes_left = layout.string_bytes / kSamplesPerPass});
   return {};
 }
 
@@ -123,7 +126,7 @@ double SteadyEvictor::EstimateLiveShare(uint64_t sampled_bytes, uint64_t tier_by
 
 Status SteadyEvictor::CleanRows(Context& context) {
   const RowEvictor::Outcome rows = HF_TRY(
-      rows_.Step(context.candidates, context.threshold, context.hooks, survey_->merges_rows));
+      rows_.Step(context.candidates, context.threshold, context.hooks, last_sample_->merges_rows));
   due_share_of_rows_ -= rows.taken_share;
   context.outcome.ends_pass = rows.ends_pass;
   context.outcome.deleted_keys += rows.deleted_keys;
@@ -187,7 +190,7 @@ std::vector<uint64_t> SteadyEvictor::DeleteStrings(const snapshot::EvictionStep:
 
 void SteadyEvictor::NoteYield(uint64_t taken_bytes, uint64_t freed_bytes, Outcome& outcome) {
   outcome.freed_bytes += freed_bytes;
-  if (survey_) survey_->bytes_left -= std::min(survey_->bytes_left, taken_bytes);
+  if (last_sample_) last_sample_->bytes_left -= std::min(last_sample_->bytes_left, taken_bytes);
   fruitless_bytes_ += taken_bytes;
   fruitless_bytes_ -= std::min(fruitless_bytes_, kLeastFreedPartOfPass * freed_bytes);
   const snapshot::LiveTierLayout layout = tier_.Layout();

@@ -32,13 +32,16 @@ class SteadyEvictor {
     bool works = true;
     bool ends_pass = false;  // All rows have now been taken once.
     uint64_t deleted_keys = 0;
-    uint64_t freed_bytes = 0;
+    uint64_t freed_bytes = 0;  // It includes deleted keys whose space later work frees.
     std::optional<uint64_t> live_bytes = std::nullopt;  // This was the estimate before the step.
   };
 
   SteadyEvictor(Execution& execution, snapshot::RangeCleaner& cleaner);
 
   Result<Outcome> Step(const Bounds& bounds, const StepHooks& hooks);
+  // Call it after the worths of all keys have changed.
+  void ForgetSample() { last_sample_.reset(); }
+  uint64_t samples_taken() const { return samples_taken_; }
 
  private:
   // It has what both parts of a step share.
@@ -51,7 +54,7 @@ class SteadyEvictor {
   };
 
   // This is what a sample has shown, and the state of the store at that time.
-  struct Survey {
+  struct SampleResult {
     EvictionThreshold threshold;
     double live_share = 0;
     bool merges_rows = true;
@@ -61,9 +64,9 @@ class SteadyEvictor {
     uint64_t bytes_left = 0;  // Steps may take tables of this size before the next sample.
   };
 
-  bool HasCurrentSurvey(const DiskCandidates& candidates) const;
-  // Leaves `survey_` empty if no key may be deleted.
-  Status TakeSurvey(DiskCandidates& candidates, const StepHooks& hooks);
+  bool HasCurrentSample(const DiskCandidates& candidates) const;
+  // Leaves `last_sample_` empty if no key may be deleted.
+  Status TakeSample(DiskCandidates& candidates, const StepHooks& hooks);
   double EstimateLiveShare(uint64_t sampled_bytes, uint64_t tier_bytes);
   Status CleanRows(Context& context);
   Status CleanStrings(snapshot::EvictionStep& step, Context& context);
@@ -77,7 +80,8 @@ class SteadyEvictor {
   RowEvictor rows_;
   // The strings are ahead of the rows by this share of a pass.
   double due_share_of_rows_ = 0;
-  std::optional<Survey> survey_;
+  std::optional<SampleResult> last_sample_;
+  uint64_t samples_taken_ = 0;
   std::optional<double> live_share_;  // This is the average of the last samples.
   uint64_t fruitless_bytes_ = 0;      // Tables of this size were taken without freeing enough.
 };

@@ -100,10 +100,15 @@ bool TierReclaimer::Step(const DiskBudget& budget, const snapshot::RangeCleaner:
   stepped_.keys += outcome->deleted_keys;
   stepped_.bytes += outcome->freed_bytes;
   if (stepped_.bytes < budget.Room() / kAgingsPerRoom) return outcome->ends_pass;
-  core_.keyspace().use_history().Age();
+  AgeUses();
   core_.Report(LogLevel::kNotice, fmt::format("max-disk-policy: {} cold keys were deleted in steps",
                                               std::exchange(stepped_, {}).keys));
   return outcome->ends_pass;
+}
+
+void TierReclaimer::AgeUses() {
+  core_.keyspace().use_history().Age();
+  evictor_.ForgetSample();
 }
 
 Result<bool> TierReclaimer::Round(const Hooks& hooks) {
@@ -144,7 +149,7 @@ Result<bool> TierReclaimer::Drop(const Hooks& hooks, const std::function<Status(
     compacted_ = EstimateFromBottom(Keys());
   }
   if (hooks.allows_steps && EvictsInSteps(budget)) return true;
-  core_.keyspace().use_history().Age();
+  AgeUses();
   const uint64_t live_bytes = LiveBytes(Keys(), budget);
   const double share = budget.ShareToDrop(live_bytes);
   if (share == 0) return true;

@@ -65,6 +65,7 @@ class TierReclaimer {
   };
   Compacted EstimateFromBottom(uint64_t keys) const;
   uint64_t LiveBytes(uint64_t keys, const DiskBudget& budget) const;
+  void AgeUses();
   Result<bool> Drop(const Hooks& hooks, const std::function<Status()>& step);
   Status LandDeletions(const std::function<Status()>& step);
   Status Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step);

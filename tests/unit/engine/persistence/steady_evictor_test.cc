@@ -37,6 +37,15 @@ class SteadyEvictorTest : public ColdGroupsTest {
     for (int n = 0; n < keys; ++n)
       ASSERT_EQ(Run(fmt::format("SET {0}:{1} {0}:{1}{2}{3}", group, n, noise_, options)), "OK");
   }
+  // The tables are so small that one sample serves several steps.
+  void FillSmallTables(std::string_view group, int keys) {
+    constexpr int kKeysPerTable = 8;
+    tier().live_tier().SetTableBytes(kKeysPerTable * kStringBytes);
+    for (int n = 0; n < keys; ++n) {
+      ASSERT_EQ(Run(fmt::format("SET {0}:{1} {0}:{1}{2}", group, n, noise_)), "OK");
+      if ((n + 1) % kKeysPerTable == 0) Spill();
+    }
+  }
   // Returns the number of keys that still have their value. Any other value fails the test.
   int CountIntact(std::string_view group, int keys) {
     int intact = 0;
@@ -228,14 +237,11 @@ TEST_F(SteadyEvictorTest, OutdatedRowsAreFreedAndCostNoKey) {
   EXPECT_LT(tier().live_tier().Layout().bytes, 2 * kKeys * kBytes);
 }
 
-// The tables are so small that one sample would serve several steps.
 TEST_F(SteadyEvictorTest, AfterManyDeletionsAnEarlierSampleCostsNoKey) {
   constexpr int kStrings = 2 * kKeys;
   constexpr uint64_t kLeastBytes = kStrings * kStringBytes * 3 / 4;
   Open("allkeys-random");
-  tier().live_tier().SetTableBytes(8 * kStringBytes);
-  FillStrings("page", kStrings);
-  Spill();
+  FillSmallTables("page", kStrings);
   SteadyEvictor evictor = NewEvictor();
   EXPECT_GT(Step(evictor, kLeastBytes).live_bytes.value_or(0), kLeastBytes);
   ForEach("DEL", "page");
@@ -243,6 +249,25 @@ TEST_F(SteadyEvictorTest, AfterManyDeletionsAnEarlierSampleCostsNoKey) {
   const int left = Left("page", kStrings);
   for (int steps = 0; steps < 4; ++steps) Step(evictor, kLeastBytes);
   EXPECT_EQ(Left("page", kStrings), left);
+}
+
+// A sample also ends after a few seconds, so a slow machine may take one more than it needs.
+TEST_F(SteadyEvictorTest, ASampleServesSeveralStepsUnlessTheWorthsChange) {
+  constexpr uint64_t kSteps = 12;
+  Open("allkeys-random");
+  FillSmallTables("page", 2 * kKeys);
+  SteadyEvictor evictor = NewEvictor();
+  for (uint64_t steps = 0; steps < kSteps; ++steps) Step(evictor, kRoomBytes);
+  EXPECT_LT(evictor.samples_taken(), kSteps);
+  for (const char* policy : {"allkeys-lru", "allkeys-lfu", "allkeys-lru"}) {
+    uint64_t before = evictor.samples_taken();
+    ASSERT_EQ(Run(fmt::format("CONFIG SET maxmemory-policy {}", policy)), "OK");
+    Step(evictor, kRoomBytes);
+    EXPECT_EQ(evictor.samples_taken(), ++before);
+    evictor.ForgetSample();
+    Step(evictor, kRoomBytes);
+    EXPECT_EQ(evictor.samples_taken(), ++before);
+  }
 }
 
 // The rows are less than a quarter of the tier, so they are merged only because many are dead.

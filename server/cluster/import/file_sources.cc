@@ -1,8 +1,10 @@
 #include "server/cluster/import/file_sources.h"
 
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -23,11 +25,14 @@ std::unexpected<Error> UnusableSource(std::string_view path, std::string_view re
   return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", path, reason));
 }
 
-// The name of a group may begin with a dot too. Its part must be refused if it is damaged.
+// The name of a group may begin with a dot too. Its part must be refused if it is damaged, or if
+// the disk fails. Only a folder that this user may not read, such as lost+found, is not examined.
 bool IsForeign(FileSystem& files, const std::string& folder, const std::string& name) {
   if (!aof::IsForeignFolder(name)) return false;
   const std::string path = aof::JoinPath(folder, name);
-  if (!files.List(path)) return true;  // It is a file, or unreadable as lost+found is.
+  if (!files.IsDirectory(path).value_or(true) ||
+      (::access(path.c_str(), R_OK | X_OK) != 0 && errno == EACCES))
+    return true;
   const Result<aof::LogTarget> log = aof::FindLog(files, path);
   return !log && log.error().code == ErrorCode::kNotFound;
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A full cache of short values evicts one range of keys at a time. Its files stay within 125% of
-max-disk, it stays full, and it keeps the right keys.
+"""A full cache of short values evicts one range of keys at a time. Its files stay within their
+bound, it stays full, and it keeps the right keys.
 
   row_eviction_test.py --only kills --kills 300       the campaign of kills
 """
@@ -106,28 +106,35 @@ def peak_of_files(volume, store):
         thread.join()
 
 
-def case_files_stay_within_the_bound(options, _):
-    """The manual's bound holds from 100 MB. It also has to hold across a kill."""
-    limit = 100 * MEGABYTE
+def stay_within_the_bound(options, limit, bound):
+    """The bound also has to hold across a kill."""
     try:
         enter_mount_namespace()
-        volume = Volume("tmpfs", 2048)
+        volume = Volume("tmpfs", 2048 + 4 * limit // MEGABYTE)
     except Skipped as reason:
         skip("tmpfs", str(reason))
         return
     with contextlib.closing(volume), Store(options, volume.path, *CACHE, "--max-disk", limit,
-                                           "--maxmemory", "10mb") as store:
+                                           "--maxmemory", limit // 10) as store:
         stream = Stream(store, "EX", DAY_S)
         with peak_of_files(volume, store) as peak:
             stream.write(1.3 * limit / LIMIT)
             store.restart()
             stream.write(0.3 * limit / LIMIT)
         expect("the files took %.0f%% of max-disk" % (100 * peak[0] / limit),
-               limit * 0.85 < peak[0] <= limit * 1.25 + PREALLOCATED_BYTES)
+               limit * 0.85 < peak[0] <= limit * bound + PREALLOCATED_BYTES)
         expect_only_steps(store)
         expect("the cache stays full", store.must("DBSIZE") * VALUE_BYTES > 0.68 * limit)
         eventually("the idle cache fits its limit", lambda: store.field("disk_bytes") <= limit,
                    PATIENCE_S)
+
+
+def case_files_stay_within_the_bound_of_a_small_limit(options, _):
+    stay_within_the_bound(options, 100 * MEGABYTE, 1.25)
+
+
+def case_files_stay_within_a_large_limit(options, _):
+    stay_within_the_bound(options, 1024 * MEGABYTE, 1.03)
 
 
 def keep_keys_in_use(options, folder, prefix, *flags):

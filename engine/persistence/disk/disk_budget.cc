@@ -1,13 +1,14 @@
 #include "engine/persistence/disk/disk_budget.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "holdfast/check.h"
 
 namespace holdfast {
 namespace {
 
-// All of these are percentages of the limit.
+// These are percentages of the limit.
 constexpr uint64_t kIdlePercent = 40;  // below this, even a full compaction fits
 constexpr uint64_t kDropAbovePercent = 75;
 constexpr uint64_t kDropDownToPercent = 60;
@@ -15,28 +16,35 @@ constexpr uint64_t kDropDownToPercent = 60;
 constexpr uint64_t kUnmergedPercent = 15;
 constexpr uint64_t kLeastUnmergedPercent = 2;
 constexpr uint64_t kMostUnmergedPercent = 22;
-constexpr uint64_t kSnapshotPercent = 12;
-constexpr uint64_t kUrgentSnapshotPercent = 6;
-constexpr uint64_t kDroppingSlowedPercent = 112;
-// Writers wait if the work that they have caused would take the files beyond the first of these.
-// Compactions stay below the second, which leaves a margin of 5% for the flush of the spill log.
-constexpr uint64_t kCeilingPercent = 115;
-constexpr uint64_t kCompactionCeilingPercent = 120;
-constexpr uint64_t kCeilingSnapshotPercent = 6;
-constexpr uint64_t kAdmittedPercent = 4;  // between two measurements
-
-// A cache that cleans steadily keeps its steps below the mark at which its writers stop. They are
-// slowed before that, in proportion to the room that is left. A snapshot does not shrink the tier,
-// so their pace also falls as the tier nears a mark of its own.
-constexpr uint64_t kSteadySlowedPercent = 105;
-constexpr uint64_t kSteadyCompactionCeilingPercent = 114;
-constexpr uint64_t kSteadyHeldPercent = 118;
-constexpr uint64_t kSteadySlowedTierPercent = 88;
-constexpr uint64_t kSteadyTierPercent = 98;
 
 // These two are percentages of the room for the tier.
 constexpr uint64_t kStepAbovePercent = 85;
 constexpr uint64_t kMostSteppedPercent = 115;
+
+// The space above 85% of the limit is the workspace for the log, for jobs and for the tables that
+// they replace. Its marks and margins are given in units, of which it has 40. A unit is 1% of a
+// small limit. The jobs of a large store are smaller parts of it, and so are its units.
+constexpr uint64_t kWorkspaceUnits = 40;
+constexpr uint64_t kLeastScalePercent = 42;
+constexpr uint64_t kSmallLimitBytes = uint64_t{400} << 20;
+
+constexpr uint64_t kSnapshotMargin = 12;
+constexpr uint64_t kUrgentSnapshotMargin = 6;
+constexpr uint64_t kAdmittedMargin = 4;  // between two measurements
+constexpr uint64_t kDroppingSlowedMark = 27;
+// Writers wait if the work that they have caused would take the files beyond the first of these.
+// Compactions stay below the second, which leaves the rest for the flush of the spill log.
+constexpr uint64_t kCeilingMark = 30;
+constexpr uint64_t kCompactionCeilingMark = 35;
+
+// A cache that cleans steadily keeps its steps below the mark at which its writers stop. They are
+// slowed before that, in proportion to the room that is left. A snapshot does not shrink the tier,
+// so their pace also falls as the tier nears a mark of its own.
+constexpr uint64_t kSteadySlowedMark = 20;
+constexpr uint64_t kSteadyCompactionCeilingMark = 29;
+constexpr uint64_t kSteadyHeldMark = 33;
+constexpr uint64_t kSteadySlowedTierMark = 3;
+constexpr uint64_t kSteadyTierMark = 13;
 
 // Writers are slowed between these sizes of level 0, which are numbers of ranges.
 constexpr uint64_t kSlowedBacklogRanges = 2;
@@ -46,13 +54,18 @@ constexpr uint64_t kMostBacklogRanges = 6;
 // largest tables. It is therefore measured again before more than this is deleted.
 constexpr double kMostDroppedShareOnVolume = 0.3;
 
-constexpr uint64_t kTablesPerLimit = 64;
+constexpr uint64_t kTablesPerScale = 64;
 constexpr uint64_t kLeastScaleBytes = uint64_t{2} << 20;
 constexpr uint64_t kLargestTableBytes = uint64_t{32} << 20;
 
 // Limits go up to 2^63, so the product must not be formed first.
 constexpr uint64_t PercentOf(uint64_t bytes, uint64_t percent) {
   return bytes / 100 * percent + bytes % 100 * percent / 100;
+}
+
+// A unit of the workspace is 1% of this size.
+uint64_t LeastWorkspaceScale(uint64_t limit) {
+  return std::max(std::min(limit, kSmallLimitBytes), PercentOf(limit, kLeastScalePercent));
 }
 
 // A job of a large store takes many seconds, and frees nothing before its end. Writers that got a
@@ -78,6 +91,47 @@ bool CompactionLags(const DiskBudget& budget) {
 bool MayExceedLimit(const DiskBudget& budget) { return budget.drops && budget.spare == 0; }
 
 }  // namespace
+
+// A large limit gets a margin beyond its workspace, for what the measurements miss.
+uint64_t MostFileBytes(uint64_t limit) {
+  constexpr uint64_t kLeastPercent = 103;
+  const uint64_t workspace = PercentOf(LeastWorkspaceScale(limit), kWorkspaceUnits);
+  return std::max(PercentOf(limit, kStepAbovePercent) + workspace, PercentOf(limit, kLeastPercent));
+}
+
+uint64_t LargestLimitWithin(uint64_t file_bytes) {
+  uint64_t limit = 0;
+  for (uint64_t bit = std::bit_floor(file_bytes); bit != 0; bit /= 2) {
+    if (MostFileBytes(limit + bit) <= file_bytes) limit += bit;
+  }
+  return limit;
+}
+
+// The files may take a quarter more than the data that cannot be deleted, if that needs more room.
+uint64_t DiskBudget::WorkspaceScale() const {
+  if (spare != 0) return limit;
+  const uint64_t staying =
+      std::min(kept + (drops && can_drop ? LeastLiveBytes() : usage.tier - usage.unmerged), limit);
+  const uint64_t wanted = staying + staying / 4;
+  const uint64_t workspace = wanted - std::min(wanted, PercentOf(limit, kStepAbovePercent));
+  return staying == limit
+             ? limit
+             : std::clamp(workspace / kWorkspaceUnits * 100, LeastWorkspaceScale(limit), limit);
+}
+
+uint64_t DiskBudget::Mark(uint64_t units) const {
+  return PercentOf(limit, kStepAbovePercent) + PercentOf(WorkspaceScale(), units);
+}
+
+uint64_t DiskBudget::Margin(uint64_t units) const {
+  return PercentOf(Scale() - limit + WorkspaceScale(), units);
+}
+
+// Snapshots are rarer while the tier leaves room for more.
+uint64_t DiskBudget::BytesBetweenSnapshots() const {
+  const uint64_t room = Mark(kSteadySlowedMark) - std::min(Mark(kSteadySlowedMark), usage.tier);
+  return std::clamp(room / 2, Margin(kSnapshotMargin), PercentOf(Scale(), kSnapshotMargin));
+}
 
 uint64_t DiskBudget::Room() const { return limit - std::min(kept, limit / 2); }
 
@@ -108,7 +162,7 @@ bool DiskBudget::NeedsSmallJobs(bool did_before) const {
 // than the writers do, because they would otherwise take all the room that it frees.
 bool DiskBudget::StepDue() const {
   return usage.tier > PercentOf(Room(), kStepAbovePercent) &&
-         (Committed() <= PercentOf(limit, kSteadyHeldPercent) || !SnapshotDue(/*compacting=*/true));
+         (Committed() <= Mark(kSteadyHeldMark) || !SnapshotDue(/*compacting=*/true));
 }
 
 uint64_t DiskBudget::Used() const {
@@ -120,9 +174,7 @@ uint64_t DiskBudget::Committed() const {
   return std::max(usage.total, usage.tier + usage.outside + usage.compacting) + usage.pending;
 }
 
-uint64_t DiskBudget::Ceiling() const {
-  return spare == 0 ? PercentOf(limit, kCeilingPercent) : limit + spare;
-}
+uint64_t DiskBudget::Ceiling() const { return spare == 0 ? Mark(kCeilingMark) : limit + spare; }
 
 // A write takes space in the log, and again in the tier.
 uint64_t DiskBudget::Allowance() const {
@@ -135,20 +187,20 @@ uint64_t DiskBudget::Allowance() const {
   const uint64_t least_pace = std::clamp(limit / 400, kLeastBytes, kMostLeastPaceBytes);
   const uint64_t by_backlog = std::max(PaceByBacklog().value_or(UINT64_MAX), least_pace);
   if (CleansSteadily() && !CompactionLags(*this)) {
-    const auto room_below = [this](uint64_t percent, uint64_t bytes) {
-      return PercentOf(limit, percent) - std::min(PercentOf(limit, percent), bytes);
+    const auto room_below = [this](uint64_t units, uint64_t bytes) {
+      return Mark(units) - std::min(Mark(units), bytes);
     };
-    const uint64_t in_files = room_below(kSteadyHeldPercent, Committed());
-    const uint64_t in_tier = room_below(kSteadyTierPercent, usage.tier);
+    const uint64_t in_files = room_below(kSteadyHeldMark, Committed());
+    const uint64_t in_tier = room_below(kSteadyTierMark, usage.tier);
     // Slowed writers get it in many small parts, and others at once.
     if (Admission() == DiskAdmission::kOpen)
       return std::max(std::min(in_files, in_tier) / 3, least_pace);
-    const uint64_t by_tier =
-        PaceFor(in_tier, PercentOf(limit, kSteadyTierPercent - kSteadySlowedTierPercent));
+    const uint64_t by_tier = PaceFor(in_tier, Mark(kSteadyTierMark) - Mark(kSteadySlowedTierMark));
     return std::max(std::min({in_files, by_tier, by_backlog}), least_pace);
   }
   // What lands beyond the room of one compaction costs another pass over the whole tier.
-  const uint64_t step = PercentOf(limit, kAdmittedPercent) / (CompactionLags(*this) ? 8 : 1);
+  const uint64_t step =
+      PercentOf(WorkspaceScale(), kAdmittedMargin) / (CompactionLags(*this) ? 8 : 1);
   return std::max(FarBelowLimit() ? room / 4 : std::min({room / 2, step, by_backlog}), kLeastBytes);
 }
 
@@ -164,16 +216,16 @@ std::optional<uint64_t> DiskBudget::PaceByBacklog() const {
 // After the limit was lowered, the files may exceed it by any amount.
 uint64_t DiskBudget::RoomForCompaction() const {
   constexpr uint64_t kPartOfLargeTier = 8;
-  uint64_t most = PercentOf(limit, kCompactionCeilingPercent);
+  uint64_t most = Mark(kCompactionCeilingMark);
   if (usage.tier + kept > most) return Scale() / kPartOfLargeTier;
   if (CleansSteadily()) {
     // Its writers are paced, so they need less of a margin.
-    most = PercentOf(limit, kSteadyCompactionCeilingPercent);
+    most = Mark(kSteadyCompactionCeilingMark);
     return std::max(most - std::min(most, Committed()), TableBytes());
   }
   // What writers may add before the next measurement takes room in the log and in the tier.
   const uint64_t admitted = std::min(Ceiling() - std::min(Ceiling(), Committed()),
-                                     PercentOf(limit, 2 * kAdmittedPercent));
+                                     PercentOf(WorkspaceScale(), 2 * kAdmittedMargin));
   return most - std::min(most, Committed() + admitted);
 }
 
@@ -183,14 +235,15 @@ bool DiskBudget::FarBelowLimit() const { return Used() < PercentOf(limit, kIdleP
 uint64_t DiskBudget::Scale() const { return std::max({limit, usage.tier, kLeastScaleBytes}); }
 
 uint64_t DiskBudget::TableBytes() const {
-  return std::min(Scale() / kTablesPerLimit, kLargestTableBytes);
+  return std::min(LeastWorkspaceScale(Scale()) / kTablesPerScale, kLargestTableBytes);
 }
 
 // Each range has a few small tables, so a small store has only half as many ranges.
 uint64_t DiskBudget::RangeBytes() const {
   constexpr uint64_t kRangesPerLimit = 32;
   const uint64_t usual = std::min(Scale(), 4 * usage.tier) / kRangesPerLimit;
-  return std::max({usual, std::min(2 * usual, kLargestTableBytes), 2 * TableBytes()});
+  return std::max(
+      {usual, std::min(2 * usual, LeastWorkspaceScale(Scale()) / 16), 2 * TableBytes()});
 }
 
 // Near the limit a compaction starts when half of the room that the last one left is used.
@@ -204,23 +257,19 @@ bool DiskBudget::CompactionDue() const {
 bool DiskBudget::SnapshotDue(bool compacting) const {
   // The small files of two checkpoints differ in size, which is no reason for a third.
   constexpr uint64_t kLeastPart = 256;
-  const uint64_t step =
-      compacting ? PercentOf(Scale(), kCeilingSnapshotPercent) : Scale() / kLeastPart;
+  const uint64_t step = compacting ? Margin(kUrgentSnapshotMargin) : Scale() / kLeastPart;
   if (Committed() > Ceiling() && usage.outside + usage.pending > kept + step) return true;
   if (FarBelowLimit()) return false;
-  if (usage.outside >= outside_after_snapshot + PercentOf(Scale(), kSnapshotPercent)) return true;
+  if (usage.outside >= outside_after_snapshot + BytesBetweenSnapshots()) return true;
   // No round may be coming that would end the pacing of writers for these changes.
-  if (CleansSteadily() && CompactionLags(*this) &&
-      usage.pending >= PercentOf(Scale(), kSnapshotPercent))
+  if (CleansSteadily() && CompactionLags(*this) && usage.pending >= BytesBetweenSnapshots())
     return true;
   if (Used() <= limit || !RoomIsComing()) return false;
   // A compaction waits for each snapshot, so it gets extra ones only if writers wait as well.
-  if (compacting && MayExceedLimit(*this) &&
-      usage.total <= PercentOf(limit, kDroppingSlowedPercent))
-    return false;
+  if (compacting && MayExceedLimit(*this) && usage.total <= Mark(kDroppingSlowedMark)) return false;
   const bool worth_waiting = compacting || Overfull();
   const uint64_t released = usage.outside + (spare == 0 ? 0 : usage.pending);
-  return released > kept + (worth_waiting ? PercentOf(Scale(), kUrgentSnapshotPercent) : 0);
+  return released > kept + (worth_waiting ? Margin(kUrgentSnapshotMargin) : 0);
 }
 
 double DiskBudget::ShareToDrop(uint64_t live_bytes) const {
@@ -252,23 +301,28 @@ bool DiskBudget::SnapshotLacksRoom() const {
   return spare != 0 && has_tier && usage.total + usage.pending > Ceiling();
 }
 
+// The writers go on at the lowest pace instead of waiting for work that grows with the store. That
+// is a job that fits into no room, because its table is from a time without this limit, or the
+// steps that shrink a tier after the limit was lowered a little.
+bool DiskBudget::SteadyCacheIsFull() const {
+  const uint64_t without_jobs =
+      std::max(usage.total - std::min(usage.total, usage.compacting), usage.tier + usage.outside);
+  const uint64_t beside_tier = usage.tier + PercentOf(WorkspaceScale(), kSteadySlowedMark);
+  const uint64_t highest = PercentOf(limit, kStepAbovePercent) + PercentOf(limit, kSteadyHeldMark);
+  return without_jobs + usage.pending > std::clamp(beside_tier, Mark(kSteadyHeldMark), highest);
+}
+
 DiskAdmission DiskBudget::Admission() const {
   HF_CHECK(limit > 0);
   const bool may_exceed = MayExceedLimit(*this);
-  const bool over = Used() > (may_exceed ? PercentOf(limit, kDroppingSlowedPercent) : limit);
+  const bool over = Used() > (may_exceed ? Mark(kDroppingSlowedMark) : limit);
   if (!RoomIsComing())
-    return over || SnapshotLacksRoom() ? DiskAdmission::kRefused : DiskAdmission::kOpen;
-  // A table from a time without this limit makes a job that fits into no room. The writers of a
-  // cache go on at the lowest pace then, instead of waiting for its end.
-  const uint64_t without_jobs =
-      std::max(usage.total - std::min(usage.total, usage.compacting), usage.tier + usage.outside);
-  const bool is_full = CleansSteadily()
-                           ? without_jobs + usage.pending > PercentOf(limit, kSteadyHeldPercent)
-                           : Committed() > Ceiling();
+    return (over && Used() > limit) || SnapshotLacksRoom() ? DiskAdmission::kRefused
+                                                           : DiskAdmission::kOpen;
+  const bool is_full = CleansSteadily() ? SteadyCacheIsFull() : Committed() > Ceiling();
   if (is_full || (over && !may_exceed)) return DiskAdmission::kHeld;
-  const bool nears_ceiling =
-      CleansSteadily() && Committed() > PercentOf(limit, kSteadySlowedPercent);
-  const bool steps_lag = evicts_in_steps && usage.tier > PercentOf(limit, kSteadySlowedTierPercent);
+  const bool nears_ceiling = CleansSteadily() && Committed() > Mark(kSteadySlowedMark);
+  const bool steps_lag = evicts_in_steps && usage.tier > Mark(kSteadySlowedTierMark);
   return over || nears_ceiling || steps_lag || PaceByBacklog() || CompactionLags(*this)
              ? DiskAdmission::kSlowed
              : DiskAdmission::kOpen;

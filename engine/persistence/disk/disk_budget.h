@@ -57,6 +57,11 @@ enum class DiskAdmission : uint8_t {
   kRefused,
 };
 
+// The files stay within this size, unless the data that may not be deleted needs more. It is 103%
+// of a limit from 1 GB, and 125% of a limit up to 400 MB.
+uint64_t MostFileBytes(uint64_t limit);
+uint64_t LargestLimitWithin(uint64_t file_bytes);
+
 struct DiskBudget {
   uint64_t limit = 0;  // 0 means that the budget does not apply
   bool drops = false;  // max-disk-policy drop-coldest
@@ -112,9 +117,14 @@ struct DiskBudget {
  private:
   bool RoomIsComing() const;
   bool SnapshotLacksRoom() const;
+  bool SteadyCacheIsFull() const;
   bool FarBelowLimit() const;
   std::optional<uint64_t> PaceByBacklog() const;
   uint64_t Scale() const;
+  uint64_t WorkspaceScale() const;
+  uint64_t Mark(uint64_t units) const;
+  uint64_t Margin(uint64_t units) const;
+  uint64_t BytesBetweenSnapshots() const;
   uint64_t Committed() const;
   uint64_t Ceiling() const;
 };

@@ -49,16 +49,17 @@ uint64_t VolumeBudget::Limit() const {
   return std::max<uint64_t>(ExcessOver(usage.total + Available(), kept_free), 1);
 }
 
-// A cache is always at its limit, which its files exceed by up to a quarter. Beyond Limit,
-// snapshots and compactions would compete with the log for the last free space, and writes would be
-// refused.
-uint64_t VolumeBudget::CacheLimit() const { return Limit() - Limit() / 5; }
+// A cache is always at its limit, which its files exceed. Beyond Limit, snapshots and compactions
+// would compete with the log for the last free space, and writes would be refused.
+uint64_t VolumeBudget::CacheLimit() const {
+  return std::max<uint64_t>(LargestLimitWithin(Limit()), 1);
+}
 
 // A cache keeps all keys up to three quarters of its limit, and the history yields before that.
 uint64_t VolumeBudget::RoomBesideCache(uint64_t max_disk) const {
   const uint64_t used = usage.total + usage.pending;
   const uint64_t cache_limit = std::min(used + used / 3, max_disk != 0 ? max_disk : UINT64_MAX);
-  return ExcessOver(Limit() + usage.history, cache_limit + cache_limit / 4);
+  return ExcessOver(Limit() + usage.history, MostFileBytes(cache_limit));
 }
 
 uint64_t VolumeBudget::Spare() const { return ForCompaction() / 2; }

@@ -1,8 +1,9 @@
-// The arithmetic of max-disk, with a limit of 1000 MB, and that of the volume.
+// The arithmetic of max-disk, and that of the volume.
 #include "engine/persistence/disk/disk_budget.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 
 #include "engine/core/write_verdict.h"
@@ -12,14 +13,16 @@ namespace holdfast {
 namespace {
 
 constexpr uint64_t kMb = 1'000'000;
+constexpr uint64_t kPart = 400'000;  // It is a thousandth of a small limit.
 
-DiskBudget BudgetWith(bool drops, uint64_t tier_mb, uint64_t unmerged_mb, uint64_t outside_mb) {
-  return {.limit = 1000 * kMb,
+DiskBudget BudgetWith(bool drops, uint64_t tier_parts, uint64_t unmerged_parts,
+                      uint64_t outside_parts) {
+  return {.limit = 1000 * kPart,
           .drops = drops,
-          .usage = {.total = (tier_mb + outside_mb) * kMb,
-                    .tier = tier_mb * kMb,
-                    .unmerged = unmerged_mb * kMb,
-                    .outside = outside_mb * kMb}};
+          .usage = {.total = (tier_parts + outside_parts) * kPart,
+                    .tier = tier_parts * kPart,
+                    .unmerged = unmerged_parts * kPart,
+                    .outside = outside_parts * kPart}};
 }
 
 TEST(DiskBudget, NothingIsDueFarBelowTheLimit) {
@@ -41,10 +44,10 @@ TEST(DiskBudget, RoomIsMadeAheadOfTheLimit) {
 }
 
 TEST(DiskBudget, RoomIsExpectedFromACompactionOnlyIfOneIsDue) {
-  EXPECT_EQ(BudgetWith(false, 700, 100, 200).ExpectedRoom(), 300 * kMb);
+  EXPECT_EQ(BudgetWith(false, 700, 100, 200).ExpectedRoom(), 300 * kPart);
   EXPECT_EQ(BudgetWith(false, 1050, 10, 0).ExpectedRoom(), 0U);
   DiskBudget behind = BudgetWith(false, 1050, 400, 0);
-  EXPECT_EQ(behind.ExpectedRoom(), 350 * kMb);
+  EXPECT_EQ(behind.ExpectedRoom(), 350 * kPart);
   behind.can_reclaim = false;
   EXPECT_EQ(behind.ExpectedRoom(), 0U);
   EXPECT_EQ(DiskBudget().ExpectedRoom(), 0U);
@@ -64,10 +67,10 @@ TEST(WriteVerdict, ASnapshotThatLacksSpaceStopsWritesUnlessRoomIsExpected) {
 }
 
 TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
-  const auto cache = [](uint64_t outside_mb, bool drops = true) {
-    DiskBudget budget = BudgetWith(drops, 900, 300, outside_mb);
-    budget.usage.pieces = 890 * kMb;
-    budget.usage.unmerged_pieces = 295 * kMb;
+  const auto cache = [](uint64_t outside_parts, bool drops = true) {
+    DiskBudget budget = BudgetWith(drops, 900, 300, outside_parts);
+    budget.usage.pieces = 890 * kPart;
+    budget.usage.unmerged_pieces = 295 * kPart;
     return budget;
   };
   EXPECT_TRUE(cache(0).CleansSteadily());
@@ -77,71 +80,126 @@ TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
   EXPECT_EQ(cache(160).Admission(), DiskAdmission::kSlowed);
   EXPECT_EQ(cache(270).Admission(), DiskAdmission::kSlowed);
   EXPECT_EQ(cache(290).Admission(), DiskAdmission::kHeld);
-  EXPECT_EQ(cache(140).Allowance(), 80 * kMb / 3);
-  EXPECT_EQ(cache(230).Allowance(), 50 * kMb);
-  EXPECT_EQ(cache(270).Allowance(), 10 * kMb);
+  EXPECT_EQ(cache(140).Allowance(), 80 * kPart / 3);
+  EXPECT_EQ(cache(230).Allowance(), 50 * kPart);
+  EXPECT_EQ(cache(270).Allowance(), 10 * kPart);
   DiskBudget behind = cache(0);
-  behind.usage.total = behind.usage.tier = behind.usage.pieces = 950 * kMb;
-  EXPECT_EQ(behind.Allowance(), 10 * kMb);
-  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1170 * kMb;
+  behind.usage.total = behind.usage.tier = behind.usage.pieces = 950 * kPart;
+  EXPECT_EQ(behind.Allowance(), 10 * kPart);
+  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1170 * kPart;
   EXPECT_EQ(behind.Allowance(), 512U << 10);
   EXPECT_EQ(behind.RoomForCompaction(), behind.TableBytes());
-  EXPECT_EQ(cache(200).RoomForCompaction(), 40 * kMb);
+  EXPECT_EQ(cache(200).RoomForCompaction(), 40 * kPart);
   EXPECT_EQ(cache(290).RoomForCompaction(), cache(290).TableBytes());
 }
 
-// All but 50 MB of the tier are in piece tables.
-DiskBudget StringCacheBudget(uint64_t tier_mb, uint64_t unmerged_mb = 0) {
-  DiskBudget budget = BudgetWith(true, tier_mb, unmerged_mb, 0);
-  budget.usage.pieces = (tier_mb - 50) * kMb;
+// All but 50 parts of the tier are in piece tables.
+DiskBudget StringCacheBudget(uint64_t tier_parts, uint64_t unmerged_parts = 0) {
+  DiskBudget budget = BudgetWith(true, tier_parts, unmerged_parts, 0);
+  budget.usage.pieces = (tier_parts - 50) * kPart;
   return budget;
 }
 
 TEST(DiskBudget, StepsSuitACacheThatIsNotFarBeyondItsRoom) {
   DiskBudget cache = BudgetWith(true, 1200, 0, 0);
-  EXPECT_EQ(cache.LeastLiveBytes(), 750 * kMb);
+  EXPECT_EQ(cache.LeastLiveBytes(), 750 * kPart);
   EXPECT_TRUE(cache.SuitsSteps(0));
-  EXPECT_TRUE(cache.SuitsSteps(1150 * kMb));
-  EXPECT_FALSE(cache.SuitsSteps(1151 * kMb));
-  cache.kept = 200 * kMb;
-  EXPECT_EQ(cache.LeastLiveBytes(), 600 * kMb);
-  EXPECT_FALSE(cache.SuitsSteps(921 * kMb));
+  EXPECT_TRUE(cache.SuitsSteps(1150 * kPart));
+  EXPECT_FALSE(cache.SuitsSteps(1151 * kPart));
+  cache.kept = 200 * kPart;
+  EXPECT_EQ(cache.LeastLiveBytes(), 600 * kPart);
+  EXPECT_FALSE(cache.SuitsSteps(921 * kPart));
 }
 
 TEST(DiskBudget, StepsNeedFewLargeKeysAndAStoreThatCanDelete) {
   DiskBudget cache = StringCacheBudget(1000);
-  cache.usage.large_keys = 251 * kMb;
-  EXPECT_FALSE(cache.SuitsSteps(900 * kMb));
-  cache.usage.large_keys = 250 * kMb;
-  EXPECT_TRUE(cache.SuitsSteps(900 * kMb));
+  cache.usage.large_keys = 251 * kPart;
+  EXPECT_FALSE(cache.SuitsSteps(900 * kPart));
+  cache.usage.large_keys = 250 * kPart;
+  EXPECT_TRUE(cache.SuitsSteps(900 * kPart));
   for (const auto flag : {&DiskBudget::drops, &DiskBudget::can_reclaim, &DiskBudget::can_drop}) {
     DiskBudget without = cache;
     without.*flag = false;
-    EXPECT_FALSE(without.SuitsSteps(900 * kMb));
+    EXPECT_FALSE(without.SuitsSteps(900 * kPart));
   }
-  cache.spare = 100 * kMb;
-  EXPECT_FALSE(cache.SuitsSteps(900 * kMb));
+  cache.spare = 100 * kPart;
+  EXPECT_FALSE(cache.SuitsSteps(900 * kPart));
+}
+
+// This is the same store at a thousand times the size.
+DiskBudget LargeBudgetWith(bool drops, uint64_t tier_parts, uint64_t unmerged_parts,
+                           uint64_t outside_parts) {
+  DiskBudget budget =
+      BudgetWith(drops, 1000 * tier_parts, 1000 * unmerged_parts, 1000 * outside_parts);
+  budget.limit *= 1000;
+  budget.evicts_in_steps = drops;
+  return budget;
+}
+
+TEST(DiskBudget, ThePaceOfASmallCacheFallsWithItsRoom) {
+  const auto cache = [](uint64_t tier_parts) {
+    DiskBudget budget = BudgetWith(true, tier_parts, 300, 0);
+    budget.evicts_in_steps = true;
+    return budget;
+  };
+  EXPECT_EQ(cache(880).Admission(), DiskAdmission::kOpen);
+  EXPECT_EQ(cache(881).Admission(), DiskAdmission::kSlowed);
+  EXPECT_NEAR(cache(930).Allowance(), 40 * kMb, 10);
+  EXPECT_NEAR(cache(955).Allowance(), 10 * kMb, 10);
+  DiskBudget with_large_job = cache(950);
+  with_large_job.usage.compacting = 300 * kPart;
+  EXPECT_EQ(with_large_job.Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(with_large_job.Allowance(), 512U << 10);
+  EXPECT_EQ(cache(1100).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(cache(1100).Allowance(), 512U << 10);
 }
 
 // A pace in proportion to the limit would use up the room of a large cache long before a job ends.
-TEST(DiskBudget, ThePaceOfACacheFallsWithItsRoomAndDoesNotGrowWithItsSize) {
-  for (const uint64_t times : {1U, 1000U}) {
-    const auto cache = [times](uint64_t tier_mb) {
-      DiskBudget budget = BudgetWith(true, times * tier_mb, times * 300, 0);
-      budget.limit *= times;
-      budget.evicts_in_steps = true;
-      return budget;
-    };
-    EXPECT_EQ(cache(880).Admission(), DiskAdmission::kOpen);
-    EXPECT_EQ(cache(881).Admission(), DiskAdmission::kSlowed);
-    EXPECT_NEAR(cache(930).Allowance(), 40 * kMb, 10);
-    EXPECT_NEAR(cache(955).Allowance(), 10 * kMb, 10);
-    DiskBudget with_large_job = cache(950);
-    with_large_job.usage.compacting = times * 300 * kMb;
-    EXPECT_EQ(with_large_job.Admission(), DiskAdmission::kSlowed);
-    EXPECT_EQ(with_large_job.Allowance(), 512U << 10);
-    EXPECT_EQ(cache(1100).Admission(), DiskAdmission::kSlowed);
-    EXPECT_EQ(cache(1100).Allowance(), 512U << 10);
+TEST(DiskBudget, ThePaceOfALargeCacheIsNoHigher) {
+  EXPECT_EQ(LargeBudgetWith(true, 862, 300, 0).Admission(), DiskAdmission::kOpen);
+  EXPECT_EQ(LargeBudgetWith(true, 863, 300, 0).Admission(), DiskAdmission::kSlowed);
+  EXPECT_NEAR(LargeBudgetWith(true, 884, 300, 0).Allowance(), 40 * kMb, 2 * kMb);
+  EXPECT_NEAR(LargeBudgetWith(true, 894, 300, 0).Allowance(), 10 * kMb, kMb);
+}
+
+TEST(DiskBudget, TheWritersOfALargeCacheStopBelowItsLimit) {
+  EXPECT_EQ(LargeBudgetWith(true, 860, 300, 120).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(LargeBudgetWith(true, 860, 300, 130).Admission(), DiskAdmission::kHeld);
+  EXPECT_TRUE(LargeBudgetWith(true, 860, 300, 51).SnapshotDue(true));
+  EXPECT_FALSE(LargeBudgetWith(true, 500, 300, 110).SnapshotDue(true));
+}
+
+TEST(DiskBudget, TheWritersOfALargeCacheGoOnAfterItsLimitWasLoweredALittle) {
+  EXPECT_EQ(LargeBudgetWith(true, 1100, 300, 20).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(LargeBudgetWith(true, 1100, 300, 20).Allowance(), 512U << 10);
+  EXPECT_EQ(LargeBudgetWith(true, 1170, 300, 20).Admission(), DiskAdmission::kHeld);
+}
+
+TEST(DiskBudget, OnlyDataThatMustStayTakesALargeStoreBeyondItsLimit) {
+  const auto jobs_end_at = [](DiskBudget budget) {
+    return static_cast<double>(budget.usage.total + budget.RoomForCompaction()) /
+           static_cast<double>(budget.limit);
+  };
+  EXPECT_LT(jobs_end_at(LargeBudgetWith(false, 950, 150, 30)), 1.0);
+  EXPECT_GT(jobs_end_at(LargeBudgetWith(false, 980, 20, 0)), 1.04);
+  EXPECT_EQ(LargeBudgetWith(false, 990, 0, 0).Admission(), DiskAdmission::kOpen);
+  EXPECT_EQ(LargeBudgetWith(false, 1010, 0, 0).Admission(), DiskAdmission::kRefused);
+  DiskBudget cache = LargeBudgetWith(true, 990, 0, 0);
+  cache.can_drop = cache.evicts_in_steps = false;
+  EXPECT_EQ(cache.Admission(), DiskAdmission::kOpen);
+  cache = LargeBudgetWith(true, 860, 0, 130);
+  cache.can_reclaim = false;
+  EXPECT_EQ(cache.Admission(), DiskAdmission::kOpen);
+}
+
+TEST(DiskBudget, TheFilesExceedOnlyASmallLimitByMuch) {
+  EXPECT_EQ(MostFileBytes(100 * kMb), 125 * kMb);
+  EXPECT_EQ(MostFileBytes(1000 * kMb), 1030 * kMb);
+  for (uint64_t bytes = 1000; bytes < DiskUsage::kUnlimited; bytes += bytes / 3) {
+    const uint64_t limit = LargestLimitWithin(bytes);
+    EXPECT_LE(MostFileBytes(limit), bytes);
+    EXPECT_GT(MostFileBytes(limit + 1), bytes);
+    EXPECT_LE(MostFileBytes(limit), limit + std::max(limit / 33, 105 * kMb));
   }
 }
 
@@ -167,17 +225,17 @@ TEST(DiskBudget, AStepIsDueWhenTheTierNearsItsRoom) {
   EXPECT_FALSE(StringCacheBudget(790).StepDue());
   EXPECT_TRUE(StringCacheBudget(950).StepDue());
   DiskBudget cache = StringCacheBudget(790);
-  cache.usage.outside = 300 * kMb;
+  cache.usage.outside = 300 * kPart;
   cache.usage.total += cache.usage.outside;
   EXPECT_FALSE(cache.StepDue());
-  cache.kept = 200 * kMb;
+  cache.kept = 200 * kPart;
   EXPECT_TRUE(cache.StepDue());
 }
 
 TEST(DiskBudget, AStepWaitsOnlyForASnapshotThatIsComing) {
-  const auto is_due = [](uint64_t tier_mb, uint64_t outside_mb) {
-    DiskBudget cache = StringCacheBudget(tier_mb);
-    cache.usage.outside = outside_mb * kMb;
+  const auto is_due = [](uint64_t tier_parts, uint64_t outside_parts) {
+    DiskBudget cache = StringCacheBudget(tier_parts);
+    cache.usage.outside = outside_parts * kPart;
     cache.usage.total += cache.usage.outside;
     return cache.StepDue();
   };
@@ -193,9 +251,9 @@ TEST(DiskBudget, ACompactionGetsExtraSnapshotsOnlyIfWritersWait) {
 }
 
 TEST(DiskBudget, KeysAreDroppedOnlyForLiveDataAndOnlyByThePolicy) {
-  EXPECT_EQ(BudgetWith(true, 900, 200, 0).ShareToDrop(700 * kMb), 0);
-  EXPECT_DOUBLE_EQ(BudgetWith(true, 900, 200, 0).ShareToDrop(800 * kMb), 0.25);
-  EXPECT_EQ(BudgetWith(false, 900, 200, 0).ShareToDrop(800 * kMb), 0);
+  EXPECT_EQ(BudgetWith(true, 900, 200, 0).ShareToDrop(700 * kPart), 0);
+  EXPECT_DOUBLE_EQ(BudgetWith(true, 900, 200, 0).ShareToDrop(800 * kPart), 0.25);
+  EXPECT_EQ(BudgetWith(false, 900, 200, 0).ShareToDrop(800 * kPart), 0);
 }
 
 TEST(DiskBudget, WritersWaitWhileRoomIsComingAndAreRefusedOtherwise) {
@@ -214,13 +272,13 @@ TEST(DiskBudget, WritersWaitWhileRoomIsComingAndAreRefusedOtherwise) {
 
 TEST(DiskBudget, WorkThatIsStillToBeWrittenCountsInAdvance) {
   DiskBudget budget = BudgetWith(true, 800, 100, 50);
-  EXPECT_EQ(budget.Allowance(), 40 * kMb);
-  EXPECT_EQ(budget.RoomForCompaction(), 270 * kMb);  // Writers may take another 80 MB.
-  budget.usage.compacting = 100 * kMb;
-  budget.usage.pending = 210 * kMb;
+  EXPECT_EQ(budget.Allowance(), 40 * kPart);
+  EXPECT_EQ(budget.RoomForCompaction(), 270 * kPart);  // Writers may take another 80 parts.
+  budget.usage.compacting = 100 * kPart;
+  budget.usage.pending = 210 * kPart;
   EXPECT_EQ(budget.Admission(), DiskAdmission::kHeld);
   EXPECT_TRUE(budget.SnapshotDue(true));
-  EXPECT_EQ(budget.RoomForCompaction(), 40 * kMb);
+  EXPECT_EQ(budget.RoomForCompaction(), 40 * kPart);
 }
 
 // The store holds the reserve that it wants, and `free_mb` are free beside it.
@@ -281,7 +339,7 @@ TEST(VolumeBudget, ACacheDeletesKeysAndHoldsWritersAtTheLimitOfItsVolume) {
   const DiskBudget by_size{
       .limit = full.CacheLimit(), .drops = true, .usage = full.usage, .follows_volume = true};
   EXPECT_EQ(by_size.ShareToDrop(800 * kMb), 0.3);
-  EXPECT_LE(by_size.limit / 4 * 5, full.Limit());
+  EXPECT_LE(MostFileBytes(by_size.limit), full.Limit());
   EXPECT_EQ(cache.Admission(), DiskAdmission::kHeld);
   cache.can_drop = false;
   EXPECT_EQ(cache.Admission(), DiskAdmission::kRefused);
@@ -394,7 +452,7 @@ TEST(VolumeBudget, DeletionsBetweenTwoMeasurementsTakeASmallPartOfTheRoom) {
 
 TEST(DiskBudget, AFewBytesAreNoReasonForAnotherSnapshot) {
   DiskBudget budget = BudgetWith(false, 1200, 0, 1);
-  budget.kept = budget.outside_after_snapshot = kMb - 100;
+  budget.kept = budget.outside_after_snapshot = kPart - 100;
   EXPECT_FALSE(budget.SnapshotDue(false));
 }
 
@@ -407,9 +465,9 @@ TEST(VolumeBudget, DeletionsWaitBeforeTheyUseUpTheRoomForCompacting) {
 
 TEST(DiskBudget, KeptCheckpointsLeaveLessRoomAndCauseNoSnapshots) {
   DiskBudget budget = BudgetWith(true, 600, 0, 300);
-  budget.kept = budget.outside_after_snapshot = 300 * kMb;
+  budget.kept = budget.outside_after_snapshot = 300 * kPart;
   EXPECT_FALSE(budget.SnapshotDue(false));
-  EXPECT_DOUBLE_EQ(budget.ShareToDrop(600 * kMb), 0.3);
+  EXPECT_DOUBLE_EQ(budget.ShareToDrop(600 * kPart), 0.3);
 }
 
 }  // namespace

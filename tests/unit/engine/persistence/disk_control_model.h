@@ -96,7 +96,8 @@ class DiskControlModel {
   double Keys() const { return Live() + unlanded_keys_; }
   double Files() const { return Tier() + spilled_ + output_ + log_ + replaced_; }
   double SpillFile() const {
-    return std::min(std::max(settings_.memory, 8e6), settings_.limit / 32);
+    return std::min(std::max(settings_.memory, 8e6),
+                    2 * static_cast<double>(Budget().TableBytes()));
   }
 
   void Tick() {
@@ -334,10 +335,10 @@ class DiskControlModel {
     bytes_per_key_ = 1;
     compacted_ = Keys();
     if (LiveBytes() > Budget().MostSteppedBytes()) return;
-    const bool deletes = LiveBytes() > Budget().LeastLiveBytes();
-    if (settings_.strings == 0) return CleanRows(deletes ? 0.45 : 0);
+    const auto deletes = [this] { return LiveBytes() > Budget().LeastLiveBytes(); };
+    if (settings_.strings == 0) return CleanRows(deletes() ? 0.45 : 0);
     if (rows_.bytes > 1.5 * rows_.live) CleanRows(0);
-    CleanOldest(deletes && strings_.live >= 0.875 * strings_.bytes ? 0.5 : 0);
+    CleanOldest(deletes() && strings_.live >= 0.875 * strings_.bytes ? 0.5 : 0);
   }
 
   void Drop() {

@@ -21,7 +21,7 @@ namespace {
 class DiskControlRun {
  public:
   explicit DiskControlRun(uint64_t seed) : random_(seed), model_(settings_, [this] { Tick(); }) {
-    settings_.limit = first_limit_ = Between(200e6, 1000e6);
+    settings_.limit = first_limit_ = Between(200e6, 3000e6);
     settings_.drops = random_.Below(4) != 0;
     settings_.strings = random_.Below(2) != 0 ? Between(0.9, 0.99) : 0;
     settings_.memory = first_limit_ * Between(0.01, 0.12);
@@ -82,6 +82,7 @@ class DiskControlRun {
     next_phase_ms_ = now_ms + static_cast<int64_t>(Between(500, 15'000));
     const uint64_t kind = random_.Below(5);
     settings_.offered = kind == 0 ? 0 : kind <= 2 ? Speed(0.005, 0.1) : Speed(0.1, 2);
+    settings_.offered = std::min(settings_.offered, 2e9 * DiskControlModel::kTickMs / 1000);
     settings_.overwrites = most_overwrites_ * static_cast<double>(random_.Below(5)) / 4;
     if (!changes_limit_ || random_.Below(6) != 0) return;
     model_.SetLimit(first_limit_ * Between(0.5, 1.5));
@@ -92,7 +93,11 @@ class DiskControlRun {
   void CheckSpace(const State& state) {
     const auto& [seen, budget] = state;
     const double limit = settings_.limit;
-    Require(limit_is_new_ || seen.files <= 1.25 * limit, "The files exceed 125% of the limit.");
+    // A store that may not delete keys needs more room than that for much live data.
+    most_staying_ = settings_.drops ? 0 : std::max(most_staying_, std::min(seen.live, limit));
+    const double usual = limit >= 1e9 ? 1.03 * limit : std::min(1.25 * limit, 1.03 * limit + 95e6);
+    Require(limit_is_new_ || seen.files <= std::max(usual, 1.25 * most_staying_),
+            "The files exceed their bound.");
     if (seen.live_before_deletion > 0) {
       Require(settings_.drops, "A key is deleted under the policy refuse.");
       Require(seen.live_before_deletion >= 0.7 * static_cast<double>(budget.Room()),
@@ -171,6 +176,7 @@ class DiskControlRun {
 
   DiskControlModel::Observed previous_;
   bool limit_is_new_ = false;
+  double most_staying_ = 0;
   double full_ticks_ = 0;
   double sum_of_full_shares_ = 0;
   int64_t advanced_ms_ = 0;

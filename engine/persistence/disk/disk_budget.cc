@@ -108,10 +108,11 @@ uint64_t LargestLimitWithin(uint64_t file_bytes) {
 }
 
 // The files may take a quarter more than the data that cannot be deleted, if that needs more room.
+// A cache of rounds needs that room too, because only new writes make its next round due.
 uint64_t DiskBudget::WorkspaceScale() const {
   if (spare != 0) return limit;
   const uint64_t staying =
-      std::min(kept + (drops && can_drop ? LeastLiveBytes() : usage.tier - usage.unmerged), limit);
+      std::min(kept + (CleansSteadily() ? LeastLiveBytes() : usage.tier - usage.unmerged), limit);
   const uint64_t wanted = staying + staying / 4;
   const uint64_t workspace = wanted - std::min(wanted, PercentOf(limit, kStepAbovePercent));
   return staying == limit
@@ -129,7 +130,8 @@ uint64_t DiskBudget::Margin(uint64_t units) const {
 
 // Snapshots are rarer while the tier leaves room for more.
 uint64_t DiskBudget::BytesBetweenSnapshots() const {
-  const uint64_t room = Mark(kSteadySlowedMark) - std::min(Mark(kSteadySlowedMark), usage.tier);
+  const uint64_t mark = Mark(kSteadySlowedMark);
+  const uint64_t room = mark - std::min(mark, usage.tier + kept);
   return std::clamp(room / 2, Margin(kSnapshotMargin), PercentOf(Scale(), kSnapshotMargin));
 }
 

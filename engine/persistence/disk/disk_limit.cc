@@ -106,6 +106,7 @@ void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   const auto [smaller, larger] = std::minmax(configured, on_volume);
   figures.disk_limit_bytes = smaller != 0 ? smaller : larger;
   figures.disk_full = exceeds_max_disk_.load(std::memory_order_relaxed) ||
+                      refuses_.load(std::memory_order_relaxed) ||
                       volume_refuses_.load(std::memory_order_relaxed) || usage.lacks_inodes;
   figures.disk_reserve_bytes = usage.reserve;
   reclaim_->FillFigures(figures);

@@ -192,6 +192,19 @@ TEST(DiskBudget, OnlyDataThatMustStayTakesALargeStoreBeyondItsLimit) {
   EXPECT_EQ(cache.Admission(), DiskAdmission::kOpen);
 }
 
+TEST(DiskBudget, TheWritersOfALargeCacheAreNotHeldWhileNoRoundIsDue) {
+  DiskBudget cache = LargeBudgetWith(true, 985, 10, 0);
+  cache.evicts_in_steps = false;
+  ASSERT_FALSE(cache.CompactionDue() || cache.Overfull() || cache.SnapshotDue(false));
+  EXPECT_EQ(cache.Admission(), DiskAdmission::kOpen);
+}
+
+TEST(DiskBudget, KeptCheckpointsDoNotMakeTheSnapshotsOfALargeCacheRarer) {
+  DiskBudget cache = LargeBudgetWith(true, 730, 0, 140 + 51);
+  cache.kept = cache.outside_after_snapshot = cache.limit / 100 * 14;
+  EXPECT_TRUE(cache.SnapshotDue(false));
+}
+
 TEST(DiskBudget, TheFilesExceedOnlyASmallLimitByMuch) {
   EXPECT_EQ(MostFileBytes(100 * kMb), 125 * kMb);
   EXPECT_EQ(MostFileBytes(1000 * kMb), 1030 * kMb);

@@ -392,7 +392,8 @@ ColdTier::Work ColdTier::WorkDone() const {
   const ColdWritesFigures writes = writes_->Figures();
   return {.cpu_ns = writes.cpu_ns + tier_->CpuNs(),
           .landed_bytes = writes.landed_bytes + tier_->PieceBytesLanded(),
-          .spilled_bytes = writes.spilled_bytes};
+          .spilled_bytes = writes.spilled_bytes,
+          .dropped_bytes = dropped_bytes_.load(std::memory_order_relaxed)};
 }
 
 void ColdTier::Housekeep() {

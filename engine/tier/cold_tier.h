@@ -155,8 +155,12 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
     int64_t cpu_ns = 0;
     uint64_t landed_bytes = 0;
     uint64_t spilled_bytes = 0;  // So much memory was freed by landings.
+    uint64_t dropped_bytes = 0;  // The disk limit has deleted rows of this size.
   };
   Work WorkDone() const;
+  void NoteDroppedRow(uint64_t bytes) {
+    dropped_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  }
 
   void Add(commands::TierFields& fields) const override;
   // The last try to write to it failed; the next comes by itself.
@@ -196,6 +200,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::mutex count_mutex_;                 // serializes CountMemory
   std::atomic<int64_t> counted_bytes_{0};  // changed by CountMemory alone
   std::atomic<bool> holds_writers_{false};
+  std::atomic<uint64_t> dropped_bytes_{0};
   ValueSweepSchedule value_sweep_;    // Only Housekeep uses it.
   ColdFilterBuilder filter_builder_;  // Only Housekeep uses it.
   eviction::SpillPace spill_pace_;

@@ -213,7 +213,9 @@ bool DiskCandidates::Delete(const Key& key) {
     writer_.thread.EndTurn();
     if (!AwaitPermission()) return false;
   }
-  return writer_.remover.DropCold(key.space, key.name);
+  if (!writer_.remover.DropCold(key.space, key.name)) return false;
+  if (key.is_in_row) tier_.NoteDroppedRow(key.bytes);
+  return true;
 }
 
 void DiskCandidates::EndDeletions() {

@@ -16,6 +16,8 @@ constexpr double kMostExtraNsPerLoadedByte = 95;
 constexpr int64_t kLoadedPauseFactor = 4;
 constexpr double kNsPerSpilledByte = 10;
 constexpr double kNsPerResidentByte = 3;
+// The replay reads each deleted row from the disk, together with the rows around it.
+constexpr double kNsPerDroppedByte = 30;
 // A snapshot for the sake of resident values waits this many times as long as a replay may take,
 // and this many times as long as the last snapshot took.
 constexpr int64_t kResidentPauseFactor = 10;
@@ -39,7 +41,10 @@ int64_t ReplayEstimate::Ns(const LogLength& log) const {
   constexpr double kLongestNs = 1e18;
   const double measured_ns =
       static_cast<double>(log.slow_commands_ns) + static_cast<double>(log.disk_wait_ns);
-  return static_cast<int64_t>(std::min(pace_ * UsualNs(log) + measured_ns, kLongestNs));
+  // A replay cannot tell these deletions from others, so Learn says nothing about their cost.
+  const double dropped_ns = kNsPerDroppedByte * static_cast<double>(log.dropped_bytes);
+  return static_cast<int64_t>(
+      std::min(pace_ * UsualNs(log) + measured_ns + dropped_ns, kLongestNs));
 }
 
 int64_t ReplayEstimate::NsWithSpills(const LogLength& log, int64_t since_ns) const {

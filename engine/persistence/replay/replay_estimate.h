@@ -18,6 +18,7 @@ struct LogLength {
   uint64_t loaded_bytes = 0;      // loaded from the tier: a replay reads and spills them again
   uint64_t resident_bytes = 0;    // found in memory: a replay only has to read them
   uint64_t spilled_bytes = 0;     // of memory that eviction has freed by writing
+  uint64_t dropped_bytes = 0;     // The disk limit has deleted rows of this size.
   uint64_t slow_commands_ns = 0;  // the measured time of commands such as SUNIONSTORE
   uint64_t disk_wait_ns = 0;      // The reads of the cold keys would wait so long for the disk.
 };

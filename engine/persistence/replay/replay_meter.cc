@@ -31,7 +31,9 @@ ReplayMeter::Reading ReplayMeter::Read(const ColdTier* tier) const {
   Reading reading;
   if (tier == nullptr) return reading;
   reading.loaded_bytes = tier->BytesRead();
-  reading.spilled_bytes = tier->WorkDone().spilled_bytes;
+  const ColdTier::Work work = tier->WorkDone();
+  reading.spilled_bytes = work.spilled_bytes;
+  reading.dropped_bytes = work.dropped_bytes;
   for (const commands::CommandEntry* entry : core_.table().entries()) {
     if (!MayReplaySlowly(*entry)) continue;
     const auto totals = core_.statistics().SumCommand(entry->index);
@@ -58,6 +60,7 @@ LogLength ReplayMeter::SinceCut(const ColdTier* tier) const {
   length.loaded_bytes = std::min(needed_bytes, now.loaded_bytes - at_cut_.loaded_bytes);
   length.resident_bytes = needed_bytes - length.loaded_bytes;
   length.spilled_bytes = now.spilled_bytes - at_cut_.spilled_bytes;
+  length.dropped_bytes = now.dropped_bytes - at_cut_.dropped_bytes;
   uint64_t slow_ns = 0;
   for (size_t i = 0; i < now.commands.size(); ++i) {
     Reading::Command since = now.commands[i];

@@ -24,6 +24,7 @@ class ReplayMeter {
     };
     uint64_t loaded_bytes = 0;
     uint64_t spilled_bytes = 0;
+    uint64_t dropped_bytes = 0;
     std::vector<Command> commands;  // by CommandEntry::index
   };
 

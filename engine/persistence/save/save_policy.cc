@@ -164,7 +164,8 @@ bool SavePolicy::MayUseCpuForSnapshot() const {
   const int64_t limit_ns = core_.config().Integer("max-replay-time") * kOneMillisecondNs;
   const SnapshotPacer::Reading now = ReadForPacer();
   return SnapshotPacer::IsTooLongToWait(LogBytes(), memory_bytes) || pacer_.Allows(now) ||
-         pacer_.SpillsPayForSnapshot(now, memory_bytes, limit_ns);
+         pacer_.SpillsPayForSnapshot(now, memory_bytes, limit_ns) ||
+         pacer_.DeletionsPayForSnapshot(now, limit_ns);
 }
 
 SnapshotPacer::Reading SavePolicy::ReadForPacer() const {
@@ -173,7 +174,8 @@ SnapshotPacer::Reading SavePolicy::ReadForPacer() const {
   return {.now_ns = core_.clock().MonotonicNs(),
           .thread_cpu_ns = ThreadCpuNs(),
           .tier_cpu_ns = work.cpu_ns,
-          .landed_bytes = work.landed_bytes};
+          .landed_bytes = work.landed_bytes,
+          .dropped_bytes = work.dropped_bytes};
 }
 
 LogLength SavePolicy::LengthOfLog(uint64_t changes) const {

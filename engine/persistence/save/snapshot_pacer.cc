@@ -1,5 +1,7 @@
 #include "engine/persistence/save/snapshot_pacer.h"
 
+#include <algorithm>
+
 namespace holdfast {
 
 bool SnapshotPacer::Allows(const Reading& now) const {
@@ -16,6 +18,14 @@ bool SnapshotPacer::Allows(const Reading& now) const {
 bool SnapshotPacer::SpillsPayForSnapshot(const Reading& now, uint64_t memory_bytes,
                                          int64_t replay_limit_ns) const {
   return now.landed_bytes - end_.landed_bytes > memory_bytes / 2 &&
+         (now.now_ns - start_.now_ns) / 2 >= replay_limit_ns;
+}
+
+bool SnapshotPacer::DeletionsPayForSnapshot(const Reading& now, int64_t replay_limit_ns) const {
+  constexpr uint64_t kLeastBytes = uint64_t{48} << 20;
+  const uint64_t wanted_bytes =
+      std::max(kLeastBytes, (end_.landed_bytes - start_.landed_bytes) / 4);
+  return now.dropped_bytes - start_.dropped_bytes >= wanted_bytes &&
          (now.now_ns - start_.now_ns) / 2 >= replay_limit_ns;
 }
 

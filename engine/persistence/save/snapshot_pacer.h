@@ -19,6 +19,7 @@ class SnapshotPacer {
     int64_t thread_cpu_ns = 0;  // of the thread that runs the snapshot
     int64_t tier_cpu_ns = 0;    // of the tier's writes and compactions
     uint64_t landed_bytes = 0;
+    uint64_t dropped_bytes = 0;  // The disk limit has deleted rows of this size.
   };
   static constexpr int64_t kTimePerCpuTime = 8;
 
@@ -31,6 +32,10 @@ class SnapshotPacer {
   // twice `replay_limit_ns`, counted from the start of the last one.
   bool SpillsPayForSnapshot(const Reading& now, uint64_t memory_bytes,
                             int64_t replay_limit_ns) const;
+  // Returns true if the disk limit has deleted many rows since the last snapshot started. The
+  // merges that free their space cost far more than a snapshot, and would otherwise be charged to
+  // it. The snapshot waits as long as after heavy spills.
+  bool DeletionsPayForSnapshot(const Reading& now, int64_t replay_limit_ns) const;
   // Such a log gets its snapshot whatever that costs. The cost depends on the data in memory, so a
   // large store may have a longer log.
   static constexpr bool IsTooLongToWait(uint64_t log_bytes, uint64_t memory_bytes) {

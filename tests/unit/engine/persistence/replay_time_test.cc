@@ -48,6 +48,12 @@ TEST(ReplayEstimate, LoadedValuesAndSlowCommandsCountAtOnce) {
   EXPECT_FALSE(estimate.CallsForSnapshot({.slow_commands_ns = kSecondNs}, kSecondNs, {}));
 }
 
+TEST(ReplayEstimate, RowsThatTheDiskLimitHasDeletedCountAtOnce) {
+  const ReplayEstimate estimate;
+  EXPECT_FALSE(estimate.CallsForSnapshot({.changes = 10, .dropped_bytes = 1 << 20}, kSecondNs, {}));
+  EXPECT_TRUE(estimate.CallsForSnapshot({.changes = 10, .dropped_bytes = 1 << 26}, kSecondNs, {}));
+}
+
 TEST(ReplayEstimate, LoadsTakeNoLongerThanTheRunningStoreNeededForThem) {
   const ReplayEstimate estimate;
   const LogLength log{.changes = 10, .loaded_bytes = 20 << 20};

@@ -50,6 +50,23 @@ TEST(SnapshotPacerTest, HeavySpillsShortenTheWaitToTwiceTheReplayLimit) {
   EXPECT_FALSE(pacer.SpillsPayForSnapshot(PacerReading(15, 1, 2, 1400), 1000, kLimitNs));
 }
 
+TEST(SnapshotPacerTest, DeletedRowsPayForASnapshotOfFourTimesTheirSize) {
+  constexpr uint64_t kMegabyte = uint64_t{1} << 20;
+  constexpr int64_t kLimitNs = 1'000'000'000;
+  SnapshotPacer pacer;
+  const auto pay = [&pacer](int64_t now_ns, uint64_t megabytes) {
+    return pacer.DeletionsPayForSnapshot({.now_ns = now_ns, .dropped_bytes = megabytes * kMegabyte},
+                                         kLimitNs);
+  };
+  pacer.RecordStart({.dropped_bytes = 500 * kMegabyte});
+  EXPECT_FALSE(pay(2 * kLimitNs, 547));
+  EXPECT_TRUE(pay(2 * kLimitNs, 548));
+  EXPECT_FALSE(pay(kLimitNs, 900));
+  pacer.RecordEnd({.landed_bytes = 400 * kMegabyte, .dropped_bytes = 510 * kMegabyte});
+  EXPECT_FALSE(pay(2 * kLimitNs, 599));
+  EXPECT_TRUE(pay(2 * kLimitNs, 600));
+}
+
 TEST(SnapshotPacerTest, ALogOfFourGigabytesAndTwiceTheMemoryDoesNotWait) {
   constexpr uint64_t kGigabyte = uint64_t{1} << 30;
   EXPECT_FALSE(SnapshotPacer::IsTooLongToWait(4 * kGigabyte - 1, 0));

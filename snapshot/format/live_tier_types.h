@@ -145,6 +145,7 @@ struct LiveTierLayout {
   uint64_t newest_bytes = 0;  // This is the largest level 0 of any column family.
   uint64_t largest_table_bytes = 0;
   uint64_t compacting_bytes = 0;  // This is the input of all running compactions.
+  uint64_t merge_speed = 0;       // The recent merges of ranges have read so many bytes a second.
 };
 
 }  // namespace holdfast::snapshot

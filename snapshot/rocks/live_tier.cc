@@ -364,6 +364,7 @@ bool LiveTier::IsFinishedTable(std::string_view name) const {
 
 LiveTierLayout LiveTier::Layout() const {
   LiveTierLayout layout;
+  layout.merge_speed = database_->merge_speed.bytes_per_second();
   layout.spill_bytes = database_->spill->Figures().disk_bytes;
   layout.bytes = layout.unmerged_bytes = layout.spill_bytes;
   for (size_t family = 0; family < kFamilies; ++family) {

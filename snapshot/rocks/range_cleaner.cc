@@ -365,6 +365,7 @@ Result<bool> RangeCleaner::Run(const Job& job, const Hooks& hooks) {
   // Only the LevelZeroMerger writes to level 0, where fences have no effect.
   HF_CHECK(job.level > 0 && std::ranges::is_sorted(job.fences));
   database_.splitter->SetFences(job.fences);
+  const auto began = std::chrono::steady_clock::now();
   const Status merged = database_.full_compaction->Run([&tier = database_, job]() -> Status {
     if (HF_TRY(MergeTables(*tier.db, tier.families[job.family], job.tables, job.level))) return {};
     return MakeError(ErrorCode::kBusy, "another compaction has the tables");
@@ -375,6 +376,8 @@ Result<bool> RangeCleaner::Run(const Job& job, const Hooks& hooks) {
     return false;
   }
   HF_TRY_STATUS(merged);
+  if (job.bytes > 0)
+    database_.merge_speed.Record(job.bytes, std::chrono::steady_clock::now() - began);
   if (hooks.after_job) HF_TRY_STATUS(hooks.after_job());
   return true;
 }

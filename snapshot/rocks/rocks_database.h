@@ -22,6 +22,7 @@
 #include "snapshot/compaction/full_compaction.h"
 #include "snapshot/compaction/index_memory.h"
 #include "snapshot/compaction/merge_mode.h"
+#include "snapshot/compaction/merge_speed.h"
 #include "snapshot/compaction/replaced_tables.h"
 #include "snapshot/compaction/table_splitter.h"
 #include "snapshot/env/low_priority.h"
@@ -84,6 +85,7 @@ struct TierDatabase : RowDatabase {
   MergeMode merge_mode{*this};
   std::shared_ptr<TableSplitter> splitter = std::make_shared<TableSplitter>();
   ReplacedTables replaced_tables;
+  MergeSpeed merge_speed;  // The RangeCleaner records its merges here.
   // The catalog had this version when `replaced_tables` last got the live tables.
   std::atomic<uint64_t> version_at_last_look{UINT64_MAX};
   // The spill log had been flushed so often when the stale rows were last counted.

@@ -19,6 +19,7 @@ from pathlib import Path
 
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.faulty_disk import faulty_disk_wrapper
 from harness.resp import encode
 from harness.server_process import REDIS_SERVER, ServerProcess, aof_check
 from harness.shifted_clock import ShiftedClock
@@ -236,6 +237,32 @@ def case_age_and_gaps(binary, folder):
                            and store.field("history_bytes") == 0, PATIENCE_S)
                 store.kill()
                 expect("the data stays", store.start().must("GET", "key") == b"value")
+
+
+def case_the_disk_is_measured_while_it_is_removed(binary, folder):
+    """Slowed writers wait for the next measurement. The files exceed the lower limit meanwhile."""
+    fault = os.path.join(folder, "fault")
+    with Store(binary, folder, "--max-disk", "600mb", "--max-replay-time", 0,
+               "--auto-aof-rewrite-percentage", 0, wrapper=faulty_disk_wrapper(fault)) as store:
+        for _ in range(70):
+            store.must("SET", "key", os.urandom(MEGABYTE))
+        store.save_by_itself()
+        eventually("the history", lambda: store.field("history_bytes") > 64 * MEGABYTE, PATIENCE_S)
+        os.symlink("log-removal", fault)
+        try:
+            store.must("CONFIG", "SET", "max-disk", "40mb")
+            eventually("it is released", lambda: store.field("history_bytes") == 0, PATIENCE_S)
+            before = store.field("disk_bytes")
+            expect("its files still count", before > 64 * MEGABYTE)
+            store.must("SET", "later", os.urandom(MEGABYTE))
+            eventually("the disk is measured", lambda: store.field("disk_bytes") > before,
+                       PATIENCE_S)
+        finally:
+            os.remove(fault)
+        eventually("its files are gone", lambda: store.field("disk_bytes") < 8 * MEGABYTE
+                   and len(store.files("*.incr.aof")) == 1, PATIENCE_S)
+        store.kill()
+        expect("the data stays", store.start().must("DBSIZE") == 2)
 
 
 def case_a_time_without_later_writes(binary, folder):

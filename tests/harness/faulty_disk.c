@@ -9,6 +9,8 @@
 // "one-compaction", the first of them fails and removes the link. With "obsolete-tables", all
 // writes of that thread fail, and no table can be removed from the live tier.
 //
+// With "log-removal", the removal of an AOF waits until the link is gone.
+//
 // With "replica-rdb", the writes of the thread hf-replica-rdb wait until the link is gone. The
 // first of them creates a directory that has the link's name with ".reached" appended.
 #define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
@@ -92,6 +94,7 @@ static int CompactionLacksRoom(void) {
 }
 
 int unlink(const char* path) {
+  if (strstr(path, ".incr.aof") != NULL) WaitWhile("log-removal");
   if (strstr(path, "/live-tier/") != NULL && strstr(path, ".sst") != NULL &&
       HasFault("obsolete-tables")) {
     errno = EBUSY;

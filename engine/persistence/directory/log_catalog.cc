@@ -422,28 +422,24 @@ Superseded LogCatalog::MergeHistory(int64_t first_log) {
 
 // After a failed switch, the manifest on disk may name a newer checkpoint, and the node may have
 // deleted the log before that. So only the next snapshot may replace it.
-void LogCatalog::RemoveCheckpoints(int64_t first, int64_t last) {
-  const std::string directory = aof::DirectoryOf(manifest_path_);
+Superseded LogCatalog::ReleaseCheckpoints(int64_t first, int64_t last) {
+  const std::scoped_lock lock(mutex_);
+  HF_CHECK(manifest_.cluster && !manifest_.checkpoints.empty());
+  HF_CHECK(first <= last && last < manifest_.checkpoints.back().sequence);
+  const auto is_released = [&](const aof::CheckpointEntry& entry) {
+    return entry.sequence >= first && entry.sequence <= last;
+  };
   Superseded superseded;
-  {
-    const std::scoped_lock lock(mutex_);
-    HF_CHECK(manifest_.cluster && !manifest_.checkpoints.empty());
-    HF_CHECK(first <= last && last < manifest_.checkpoints.back().sequence);
-    const auto is_removed = [&](const aof::CheckpointEntry& entry) {
-      return entry.sequence >= first && entry.sequence <= last;
-    };
-    for (const aof::CheckpointEntry& entry : manifest_.checkpoints) {
-      if (is_removed(entry)) superseded.checkpoints.push_back(entry.name);
-    }
-    std::erase_if(manifest_.checkpoints, is_removed);
-    KeepPinned(superseded);
-    if (written_ && !Store(manifest_)) {
-      // The manifest may need the space of these files.
-      RemoveSuperseded(file_system_, directory, std::exchange(superseded, {}));
-      static_cast<void>(Store(manifest_));
-    }
+  for (const aof::CheckpointEntry& entry : manifest_.checkpoints) {
+    if (is_released(entry)) superseded.checkpoints.push_back(entry.name);
   }
-  RemoveSuperseded(file_system_, directory, superseded);
+  std::erase_if(manifest_.checkpoints, is_released);
+  KeepPinned(superseded);
+  if (!written_ || Store(manifest_)) return superseded;
+  // The manifest may need the space of these files.
+  RemoveSuperseded(file_system_, aof::DirectoryOf(manifest_path_), superseded);
+  static_cast<void>(Store(manifest_));
+  return {};
 }
 
 Status LogCatalog::WriteHistory() {

@@ -109,9 +109,9 @@ class LogCatalog final : public aof::SegmentCatalog {
   // Brings the manifest on disk up to date with those changes, unless the log is withheld.
   Status WriteHistory();
   // A node's history consists of listed checkpoints, because its log is not in the manifest. This
-  // removes those with the numbers from `first` to `last`, which are older than the newest one. It
+  // releases those with the numbers from `first` to `last`, which are older than the newest one. It
   // needs no free space.
-  void RemoveCheckpoints(int64_t first, int64_t last);
+  Superseded ReleaseCheckpoints(int64_t first, int64_t last);
 
  private:
   int64_t FollowingSequence() const;

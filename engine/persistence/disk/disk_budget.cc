@@ -38,7 +38,7 @@ constexpr uint64_t kCeilingMark = 30;
 constexpr uint64_t kCompactionCeilingMark = 35;
 
 // A cache that cleans steadily keeps its steps below the mark at which its writers stop. They are
-// slowed before that, in proportion to the room that is left. A snapshot does not shrink the tier,
+// slowed before that, according to the room that is left. A snapshot does not shrink the tier,
 // so their pace also falls as the tier nears a mark of its own.
 constexpr uint64_t kSteadySlowedMark = 20;
 constexpr uint64_t kSteadyCompactionCeilingMark = 29;
@@ -49,6 +49,12 @@ constexpr uint64_t kSteadyTierMark = 13;
 // Writers are slowed between these sizes of level 0, which are numbers of ranges.
 constexpr uint64_t kSlowedBacklogRanges = 2;
 constexpr uint64_t kMostBacklogRanges = 6;
+// A step frees nothing until it has drained level 0, so a cache must not get full with a backlog.
+constexpr uint64_t kSlowedBacklogRangesWhenFull = 1;
+constexpr uint64_t kMostBacklogRangesWhenFull = 2;
+
+// The lowest pace of slowed writers is at most this part of the limit.
+constexpr uint64_t kLeastPacePart = 400;
 
 // A volume may be full only for a moment, and its limit rises when a compaction has split the
 // largest tables. It is therefore measured again before more than this is deleted.
@@ -77,6 +83,14 @@ uint64_t PaceFor(uint64_t room, uint64_t full_room) {
   const auto bytes = static_cast<double>(room);
   const double share = std::min(bytes / static_cast<double>(full_room + 1), 1.0);
   return static_cast<uint64_t>(std::min(kFullPaceBytes * share * share, kMostTimesRoom * bytes));
+}
+
+// Each new byte is merged about six times, so the merges gain on writers that keep to this pace.
+// A small store spends most of its time on other work than merging.
+uint64_t PaceBesideMerges(const DiskBudget& budget) {
+  constexpr uint64_t kMergedBytesPerWrittenByte = 30;
+  return std::min(budget.usage.merge_speed / kMergedBytesPerWrittenByte,
+                  budget.limit / kLeastPacePart);
 }
 
 // Piece tables are cleaned one by one, so a backlog of them needs no more room or work later.
@@ -182,23 +196,35 @@ uint64_t DiskBudget::Ceiling() const { return spare == 0 ? Mark(kCeilingMark) : 
 uint64_t DiskBudget::Allowance() const {
   constexpr uint64_t kLeastBytes = uint64_t{64} << 10;
   if (limit == 0) return UINT64_MAX;
-  const uint64_t room = Ceiling() - std::min(Ceiling(), Committed());
+  // Released history slows the writers until it is gone, but never stops them.
+  const uint64_t committed = Committed() + usage.released;
+  const uint64_t room = Ceiling() - std::min(Ceiling(), committed);
   if (spare != 0) return std::max(std::min(room, limit - std::min(limit, Used())) / 2, kLeastBytes);
   if (!can_reclaim) return UINT64_MAX;
   constexpr uint64_t kMostLeastPaceBytes = uint64_t{512} << 10;
-  const uint64_t least_pace = std::clamp(limit / 400, kLeastBytes, kMostLeastPaceBytes);
-  const uint64_t by_backlog = std::max(PaceByBacklog().value_or(UINT64_MAX), least_pace);
+  const uint64_t least_pace = std::clamp(limit / kLeastPacePart, kLeastBytes, kMostLeastPaceBytes);
+  const uint64_t beside_merges = PaceBesideMerges(*this);
+  const uint64_t by_backlog =
+      std::max({PaceByBacklog().value_or(UINT64_MAX), beside_merges, least_pace});
   if (CleansSteadily() && !CompactionLags(*this)) {
     const auto room_below = [this](uint64_t units, uint64_t bytes) {
       return Mark(units) - std::min(Mark(units), bytes);
     };
-    const uint64_t in_files = room_below(kSteadyHeldMark, Committed());
+    const uint64_t in_files = room_below(kSteadyHeldMark, committed);
     const uint64_t in_tier = room_below(kSteadyTierMark, usage.tier);
     // Slowed writers get it in many small parts, and others at once.
     if (Admission() == DiskAdmission::kOpen)
       return std::max(std::min(in_files, in_tier) / 3, least_pace);
+    // The snapshot that frees these files takes long only in a large store.
+    const uint64_t by_files =
+        LeastWorkspaceScale(limit) > kSmallLimitBytes
+            ? PaceFor(in_files, Mark(kSteadyHeldMark) - Mark(kSteadySlowedMark))
+            : in_files;
     const uint64_t by_tier = PaceFor(in_tier, Mark(kSteadyTierMark) - Mark(kSteadySlowedTierMark));
-    return std::max(std::min({in_files, by_tier, by_backlog}), least_pace);
+    // A tier that has grown further shows that the merges do not gain on the writers.
+    const uint64_t lowest = usage.tier < Mark(kSteadySlowedMark) ? beside_merges : 0;
+    const uint64_t pace = std::max(std::min({by_files, by_tier, by_backlog}), lowest);
+    return std::max(std::min(in_files, pace), least_pace);
   }
   // What lands beyond the room of one compaction costs another pass over the whole tier.
   const uint64_t step =
@@ -209,10 +235,14 @@ uint64_t DiskBudget::Allowance() const {
 // Returns nothing while the compactions keep up with the new tables.
 std::optional<uint64_t> DiskBudget::PaceByBacklog() const {
   const uint64_t range = RangeBytes();
-  if (spare != 0 || FarBelowLimit() || usage.newest <= kSlowedBacklogRanges * range)
-    return std::nullopt;
-  const uint64_t most = kMostBacklogRanges * range;
-  return PaceFor(most - std::min(most, usage.newest), most - kSlowedBacklogRanges * range);
+  const uint64_t full = PercentOf(Room(), kStepAbovePercent);
+  const uint64_t left = evicts_in_steps ? full - std::min(full, usage.tier) : DiskUsage::kUnlimited;
+  const uint64_t slowed =
+      std::min(kSlowedBacklogRanges * range, kSlowedBacklogRangesWhenFull * range + left);
+  if (spare != 0 || FarBelowLimit() || usage.newest <= slowed) return std::nullopt;
+  const uint64_t most =
+      std::min(kMostBacklogRanges * range, kMostBacklogRangesWhenFull * range + left);
+  return PaceFor(most - std::min(most, usage.newest), most - slowed);
 }
 
 // After the limit was lowered, the files may exceed it by any amount.
@@ -323,7 +353,8 @@ DiskAdmission DiskBudget::Admission() const {
                                                            : DiskAdmission::kOpen;
   const bool is_full = CleansSteadily() ? SteadyCacheIsFull() : Committed() > Ceiling();
   if (is_full || (over && !may_exceed)) return DiskAdmission::kHeld;
-  const bool nears_ceiling = CleansSteadily() && Committed() > Mark(kSteadySlowedMark);
+  const bool nears_ceiling =
+      CleansSteadily() && Committed() + usage.released > Mark(kSteadySlowedMark);
   const bool steps_lag = evicts_in_steps && usage.tier > Mark(kSteadySlowedTierMark);
   return over || nears_ceiling || steps_lag || PaceByBacklog() || CompactionLags(*this)
              ? DiskAdmission::kSlowed

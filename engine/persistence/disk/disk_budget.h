@@ -30,9 +30,11 @@ struct DiskUsage {
   uint64_t pending = 0;        // The next snapshot or log rewrite writes about so much.
   uint64_t compacting = 0;     // The running compactions write at most so much.
   uint64_t largest_table = 0;  // This is the size of the largest table of the live tier.
+  uint64_t merge_speed = 0;    // The recent merges have read so many bytes a second.
   uint64_t preallocated = 0;   // These zeros lie ahead of the log, and are not part of `total`.
   uint64_t retained = 0;       // Nor is this rest of a node's Raft directory.
   uint64_t history = 0;        // Nor are the files that only `history-keep` retains.
+  uint64_t released = 0;       // Nor is this former history, which is being removed.
   uint64_t admitted = 0;       // This was WriteVerdict::admitted_bytes before the measurement.
   uint64_t frames = 0;         // This was LogStats::frames. A node has applied so many entries.
 

@@ -67,6 +67,7 @@ void DiskLimit::Stop() {
   }
   watcher_.Stop();
   reclaim_->Stop();
+  meter_->history().remover().Stop();
 }
 
 uint64_t DiskLimit::Limit() const {
@@ -97,7 +98,7 @@ bool DiskLimit::HasLastingFailure() const {
 
 void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   const DiskUsage usage = meter_->usage();
-  figures.disk_bytes = usage.total + usage.history;
+  figures.disk_bytes = usage.total + usage.history + usage.released;
   figures.history_bytes = usage.history;
   figures.history_earliest_ms = meter_->history().earliest_ms();
   const uint64_t configured = Limit();
@@ -243,7 +244,7 @@ void DiskLimit::Look() {
   const int64_t now_ns = core_.clock().MonotonicNs();
   if (!looked_ns_ || now_ns - *looked_ns_ >= (limited ? kLimitedLookNs : kUnlimitedLookNs) ||
       (Limit() != 0 && tier_ == nullptr) || meter_->FreeSpaceHasChanged() ||
-      meter_->history().IsTrimDue() ||
+      meter_->history().IsTrimDue() || meter_->usage().released > 0 ||
       (!is_watched_ && meter_->usage().admitted != core_.write_verdict().admitted_bytes())) {
     looked_ns_ = now_ns;
     meter_->Measure();

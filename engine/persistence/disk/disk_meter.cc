@@ -39,6 +39,11 @@ uint64_t BytesOnlyInMemory(keyspace::Keyspace& keyspace) {
   return bytes;
 }
 
+uint64_t SizeOrZero(const std::string& path) {
+  struct stat facts = {};
+  return ::stat(path.c_str(), &facts) == 0 ? static_cast<uint64_t>(facts.st_size) : 0;
+}
+
 bool SharesVolumeWithTier(const DiskUsage& usage) {
   return usage.free_for_tier == DiskUsage::kUnlimited;
 }
@@ -68,7 +73,8 @@ bool DiskMeter::SnapshotsHelp(const DiskUsage& usage) const {
 }
 
 // The live tier comes first, so that a table which a checkpoint shares with it counts there. The
-// retained checkpoints come last, with the oldest at the end, because they are removed first.
+// retained checkpoints come last, with the oldest at the end, because they are removed first. Those
+// that are being removed follow them.
 //
 // Of a node's Raft log, only the part after the newest snapshot counts, as with an AOF. The rest is
 // kept for other members and for restores, so neither a snapshot nor the deletion of keys would
@@ -93,6 +99,12 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
     directories.insert(directories.begin() + current, aof::JoinPath(logs, checkpoint.name));
     retained.insert(checkpoint.name);
   }
+  const Superseded released = history_.remover().Unfinished();
+  for (const std::string& name : released.checkpoints) {
+    directories.push_back(aof::JoinPath(logs, name));
+    retained.insert(name);
+  }
+  retained.insert(released.files.begin(), released.files.end());
   const auto is_finished = [this](std::string_view name) {
     return directory_.has_tier() && directory_.tier()->live_tier().IsFinishedTable(name);
   };
@@ -100,18 +112,25 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
                                   std::move(retained), is_finished);
   if (!found) return std::nullopt;
   HF_CHECK(found->size() == directories.size());
+  uint64_t released_bytes = 0;
+  for (size_t i = 0; i < released.checkpoints.size(); ++i) {
+    released_bytes += found->back();
+    found->pop_back();
+  }
+  for (const std::string& name : released.files)
+    released_bytes += SizeOrZero(aof::JoinPath(logs, name));
   checkpoint_bytes.assign(found->rbegin(), found->rend() - current);
   found->erase(found->begin() + current, found->end());
   const aof::LogFront* log = core_.log().writer();
   const aof::LogStats stats = log != nullptr ? log->Stats() : aof::LogStats();
   DiskUsage usage{.outside = found->back() - std::min(found->back(), stats.filled_bytes),
-                  .preallocated = stats.filled_bytes};
+                  .preallocated = stats.filled_bytes,
+                  .released = released_bytes};
   if (core_.role() != nullptr) {
     usage.outside += stats.current_bytes;
     usage.retained = (*found)[1] - std::min((*found)[1], stats.current_bytes);
   }
-  if (struct stat record = {}; ::stat(directory_.UseRecordPath().c_str(), &record) == 0)
-    usage.outside += static_cast<uint64_t>(record.st_size);
+  usage.outside += SizeOrZero(directory_.UseRecordPath());
   usage.total = found->front() + usage.outside;
   if (!directory_.has_tier()) {
     // The file of a running rewrite is counted as pending already.
@@ -126,6 +145,7 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
   usage.large_keys = layout.piece_bytes - layout.string_bytes + layout.long_value_bytes;
   usage.newest = layout.newest_bytes;
   usage.compacting = layout.compacting_bytes;
+  usage.merge_speed = layout.merge_speed;
   usage.largest_table = layout.largest_table_bytes;
   return usage;
 }

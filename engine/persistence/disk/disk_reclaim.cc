@@ -385,7 +385,8 @@ Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
 Result<uint64_t> DiskReclaim::MakeRoomWithoutLoan(uint64_t wanted_bytes) {
   const auto room_on_volume = [this] {
     const DiskBudget volume = limit_.Budgets().volume;
-    const uint64_t taken = volume.usage.total + volume.usage.pending + volume.usage.compacting;
+    const DiskUsage& usage = volume.usage;
+    const uint64_t taken = usage.total + usage.released + usage.pending + usage.compacting;
     return volume.limit == 0 ? UINT64_MAX : volume.limit - std::min(volume.limit, taken);
   };
   const auto room = [&] { return std::min(room_on_volume(), RoomForStep(limit_.Budgets())); };

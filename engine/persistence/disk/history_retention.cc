@@ -19,10 +19,28 @@
 #include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast {
+namespace {
+
+// From this size, released history is removed in the background, if as much is free meanwhile.
+constexpr uint64_t kSlowRemovalBytes = uint64_t{64} << 20;
+
+uint64_t BytesReleasedBy(const HistoryStep& step, std::span<const MeasuredPeriod> periods) {
+  if (step.kind == HistoryStep::Kind::kMerge) return periods[step.period].start_bytes;
+  uint64_t bytes = 0;
+  for (const MeasuredPeriod& period : periods.first(step.period + 1))
+    bytes += period.start_bytes + period.log_bytes;
+  return bytes;
+}
+
+}  // namespace
 
 HistoryRetention::HistoryRetention(Core& core, const DataDirectory& directory,
                                    const SaveScheduler& scheduler)
-    : core_(core), directory_(directory), scheduler_(scheduler), opened_ms_(core.clock().NowMs()) {}
+    : core_(core),
+      directory_(directory),
+      scheduler_(scheduler),
+      opened_ms_(core.clock().NowMs()),
+      remover_(core.file_system()) {}
 
 // A store without a cold tier can replace its catalog until its log is open.
 LogCatalog* HistoryRetention::Catalog() const {
@@ -56,14 +74,18 @@ void HistoryRetention::ReleaseIfDiskIsFull() {
   const size_t periods = manifest.retained.size() + HistoryOfNode(manifest).size();
   if (periods == 0) return;
   const Result<uint64_t> free = core_.file_system().FreeBytes(directory_.LogDirectory());
-  if (free && *free < kBytesForStart)
-    CarryOut({.kind = HistoryStep::Kind::kRelease, .period = periods - 1}, manifest);
+  if (free && *free < kBytesForStart) {
+    CarryOut({.kind = HistoryStep::Kind::kRelease, .period = periods - 1}, manifest,
+             /*in_background=*/false);
+  }
 }
 
 void HistoryRetention::PrepareSave(bool by_client) {
   const bool keeps = !by_client || core_.config().Text("history-keep").ends_with("always");
   if (LogCatalog* catalog = Catalog())
     catalog->SetKeepsHistory(keeps && KeepMs() > 0 && has_space_.load());
+  // After a manifest without a log, a start could not tell that the released logs are obsolete.
+  if (core_.log().active() == nullptr) remover_.Wait();
   if (!keeps && KeepMs() > 0 && earliest_ms() != 0) {
     core_.Report(LogLevel::kNotice, "A client's save ends the history, which began at " +
                                         aof::UtcText(earliest_ms()) +
@@ -94,6 +116,8 @@ uint64_t HistoryRetention::Allowance(DiskUsage usage, bool has_history) const {
     const Result<uint64_t> free = core_.file_system().FreeBytes(directory_.LogDirectory());
     usage.free = std::min(free.value_or(usage.free), usage.free);
   }
+  // The files that are being removed must not cost the rest of the history.
+  usage.free = std::min(usage.free + std::exchange(usage.released, 0), DiskUsage::kUnlimited);
   const config::Config& config = core_.config();
   return HistoryAllowance(
       usage, static_cast<uint64_t>(config.Integer("max-disk")),
@@ -240,6 +264,8 @@ std::optional<HistoryStep> HistoryRetention::NextStep(std::span<const MeasuredPe
 bool HistoryRetention::Trim(const aof::Manifest& manifest,
                             std::span<const uint64_t> checkpoint_bytes, DiskUsage& usage) {
   if (!manifest.hash_key) return false;
+  const bool has_room = usage.free >= kSlowRemovalBytes && !core_.loading() && !WritesLackSpace();
+  if (!has_room && remover_.Wait()) return true;
   const MutexLock lock(mutex_);
   previous_facts_ = std::exchange(facts_, {});
   const std::vector<MeasuredPeriod> periods = core_.role() != nullptr
@@ -258,7 +284,7 @@ bool HistoryRetention::Trim(const aof::Manifest& manifest,
   const bool may_remove = !core_.loading() || usage.history > limits.bytes;
   const std::optional<HistoryStep> step = NextStep(periods, limits);
   if (step && may_remove && directory_.CheckOwnership()) {
-    CarryOut(*step, manifest);
+    CarryOut(*step, manifest, has_room && BytesReleasedBy(*step, periods) >= kSlowRemovalBytes);
     return true;
   }
   if (core_.role() != nullptr) ProtectLogOfNode(manifest);
@@ -268,26 +294,33 @@ bool HistoryRetention::Trim(const aof::Manifest& manifest,
   return false;
 }
 
-void HistoryRetention::CarryOut(const HistoryStep& step, const aof::Manifest& manifest) {
+void HistoryRetention::CarryOut(const HistoryStep& step, const aof::Manifest& manifest,
+                                bool in_background) {
   if (core_.role() == nullptr) {
     HF_CHECK(step.period < manifest.retained.size());
-    return Remove(step.kind, manifest.retained[step.period]);
+    return Remove(step.kind, manifest.retained[step.period], in_background);
   }
   HF_CHECK(step.period + 1 < manifest.checkpoints.size());
   const int64_t last = manifest.checkpoints[step.period].sequence;
-  directory_.catalog()->RemoveCheckpoints(step.kind == HistoryStep::Kind::kMerge ? last : 0, last);
+  const Superseded released = directory_.catalog()->ReleaseCheckpoints(
+      step.kind == HistoryStep::Kind::kMerge ? last : 0, last);
+  if (in_background) return remover_.Remove(directory_.LogDirectory(), released);
+  RemoveSuperseded(core_.file_system(), directory_.LogDirectory(), released);
 }
 
-// The files go first, because the manifest needs space. If it is not written now, it lists missing
-// files until the next save, which its readers allow for.
-void HistoryRetention::Remove(HistoryStep::Kind kind, const aof::HistoryPeriod& period) {
+// Where space may be short, the files go first, because the manifest needs some. If it is not
+// written now, it lists missing files until the next save, which its readers allow for.
+void HistoryRetention::Remove(HistoryStep::Kind kind, const aof::HistoryPeriod& period,
+                              bool in_background) {
   LogCatalog* catalog = directory_.catalog();
   HF_CHECK(catalog != nullptr && !period.logs.empty());
   const int64_t first_log = period.logs.front().sequence;
-  RemoveSuperseded(core_.file_system(), directory_.LogDirectory(),
-                   kind == HistoryStep::Kind::kMerge ? catalog->MergeHistory(first_log)
-                                                     : catalog->ReleaseHistory(first_log));
+  const Superseded released = kind == HistoryStep::Kind::kMerge
+                                  ? catalog->MergeHistory(first_log)
+                                  : catalog->ReleaseHistory(first_log);
+  if (!in_background) RemoveSuperseded(core_.file_system(), directory_.LogDirectory(), released);
   if (!core_.loading()) static_cast<void>(catalog->WriteHistory());
+  if (in_background) remover_.Remove(directory_.LogDirectory(), released);
 }
 
 }  // namespace holdfast

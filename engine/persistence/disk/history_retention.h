@@ -19,6 +19,7 @@
 #include "aof/format/manifest.h"
 #include "engine/persistence/disk/disk_budget.h"
 #include "engine/persistence/disk/history_policy.h"
+#include "engine/persistence/disk/history_remover.h"
 #include "engine/support/mutex.h"
 #include "holdfast/clock.h"
 
@@ -47,6 +48,7 @@ class HistoryRetention {
             DiskUsage& usage) HF_EXCLUDES(mutex_);
   // Whether the parameter, the clock or a full disk calls for a measurement.
   bool IsTrimDue() const;
+  HistoryRemover& remover() { return remover_; }
   UnixMs earliest_ms() const { return earliest_ms_.load(); }
 
  private:
@@ -76,8 +78,8 @@ class HistoryRetention {
   void ProtectLogOfNode(const aof::Manifest& manifest) HF_REQUIRES(mutex_);
   std::optional<HistoryStep> NextStep(std::span<const MeasuredPeriod> periods,
                                       const HistoryLimits& limits) const;
-  void CarryOut(const HistoryStep& step, const aof::Manifest& manifest);
-  void Remove(HistoryStep::Kind kind, const aof::HistoryPeriod& period);
+  void CarryOut(const HistoryStep& step, const aof::Manifest& manifest, bool in_background);
+  void Remove(HistoryStep::Kind kind, const aof::HistoryPeriod& period, bool in_background);
 
   Core& core_;
   const DataDirectory& directory_;
@@ -87,6 +89,7 @@ class HistoryRetention {
   // The oldest period ends at this time. It is 0 if there is none.
   std::atomic<UnixMs> oldest_end_ms_{0};
   std::atomic<bool> has_space_{true};
+  HistoryRemover remover_;
 
   Mutex mutex_;
   // These files never change. Each Trim forgets those that the previous one did not need.

@@ -19,6 +19,8 @@ constexpr double kWeightOfTiesInRows = 1.5;
 // the small tables would have to be merged more often. The unit of both numbers is a range.
 constexpr uint64_t kMostTakenRanges = 2;
 constexpr uint64_t kMostDeletedRanges = 2;
+// A tier with fewer ranges is divided before its first pass. That frees nothing, and takes long.
+constexpr size_t kLeastPlannedRanges = 12;
 
 // The keys are the spaces, in the order of their rows.
 std::map<keyspace::SpaceId, int> DatabasesBySpace(keyspace::Keyspace& keyspace) {
@@ -46,7 +48,8 @@ Result<RowEvictor::Outcome> RowEvictor::Step(DiskCandidates& candidates,
                                              const std::optional<EvictionThreshold>& threshold,
                                              const StepHooks& hooks, bool merges) {
   const uint64_t range_bytes = hooks.cleaner.range_bytes;
-  if (pass_.empty()) HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
+  if (pass_.empty() && cleaner_.RowRanges(range_bytes).size() < kLeastPlannedRanges)
+    HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
   const std::vector<snapshot::RangeCleaner::RowRange> ranges = cleaner_.RowRanges(range_bytes);
   if (next_ == pass_.size()) PlanPass(ranges);
   std::optional<Deletion> deletion;

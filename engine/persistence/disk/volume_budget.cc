@@ -46,7 +46,7 @@ bool VolumeBudget::Tight() const {
 
 uint64_t VolumeBudget::Limit() const {
   const uint64_t kept_free = usage.copied + ForCompaction() + ForDeletions() + Slack();
-  return std::max<uint64_t>(ExcessOver(usage.total + Available(), kept_free), 1);
+  return std::max<uint64_t>(ExcessOver(usage.total + usage.released + Available(), kept_free), 1);
 }
 
 // A cache is always at its limit, which its files exceed. Beyond Limit, snapshots and compactions
@@ -69,7 +69,7 @@ uint64_t VolumeBudget::RoomForCompaction() const {
 }
 
 uint64_t VolumeBudget::Occupied() const {
-  return usage.reserve + usage.preallocated + usage.retained + usage.history +
+  return usage.reserve + usage.preallocated + usage.retained + usage.history + usage.released +
          (usage.copied == 0 ? usage.total : usage.outside);
 }
 

@@ -236,6 +236,8 @@ void SaveScheduler::RunSave(const SaveOptions& options) {
       made ? runner_.Run(*save, options) : std::unexpected(made.error());
   if (!directory_.has_tier()) core_.log().congested().store(false, std::memory_order_relaxed);
   if (outcome && *outcome == RewriteOutcome::kDone) disk_guard_->limit().NoteSnapshot();
+  // Such a save promises that no file has the values that were deleted before it.
+  if (releases_history) disk_guard_->limit().meter().history().remover().Wait();
   const SaveSize size = save != nullptr ? save->size() : SaveSize();
   const std::string summary =
       fmt::format("{} keys, {} bytes, {:.2f} seconds", size.keys, size.bytes,

@@ -162,6 +162,53 @@ TEST(DiskBudget, ThePaceOfALargeCacheIsNoHigher) {
   EXPECT_NEAR(LargeBudgetWith(true, 894, 300, 0).Allowance(), 10 * kMb, kMb);
 }
 
+// Its snapshots take many seconds, and the writers must not use up their room meanwhile.
+TEST(DiskBudget, ThePaceOfALargeCacheAlsoFallsWithTheRoomForItsFiles) {
+  EXPECT_NEAR(LargeBudgetWith(true, 700, 300, 261).Allowance(), 40 * kMb, 2 * kMb);
+  EXPECT_NEAR(LargeBudgetWith(true, 700, 300, 275).Allowance(), 10 * kMb, kMb);
+}
+
+TEST(DiskBudget, ReleasedHistoryOnlySlowsTheWriters) {
+  DiskBudget cache = LargeBudgetWith(true, 700, 300, 0);
+  cache.usage.released = 5 * cache.limit;
+  EXPECT_EQ(cache.Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(cache.Allowance(), 512U << 10);
+  EXPECT_FALSE(cache.StepDue() || cache.SnapshotDue(false));
+  DiskBudget without_tier = BudgetWith(false, 0, 0, 10);
+  without_tier.can_reclaim = without_tier.has_tier = false;
+  without_tier.usage.released = 5 * without_tier.limit;
+  EXPECT_EQ(without_tier.Admission(), DiskAdmission::kOpen);
+}
+
+TEST(DiskBudget, TheLowestPaceFollowsTheSpeedOfTheMerges) {
+  const auto pace = [](DiskBudget budget, uint64_t merge_speed) {
+    budget.evicts_in_steps = true;
+    budget.usage.merge_speed = merge_speed;
+    return budget.Allowance();
+  };
+  const DiskBudget behind = LargeBudgetWith(true, 910, 300, 0);
+  EXPECT_EQ(pace(behind, 90 * kMb), 3 * kMb);
+  EXPECT_EQ(pace(behind, 3 * kMb), 512U << 10);
+  // In the first case the files have no room, and in the second the tier is far behind.
+  EXPECT_EQ(pace(LargeBudgetWith(true, 910, 300, 79), 90 * kMb), 512U << 10);
+  EXPECT_EQ(pace(LargeBudgetWith(true, 940, 300, 0), 90 * kMb), 512U << 10);
+  const DiskBudget small = BudgetWith(true, 990, 300, 0);
+  EXPECT_EQ(pace(small, 900 * kMb), small.limit / 400);
+}
+
+TEST(DiskBudget, ACacheDoesNotGetFullWithABacklogInLevelZero) {
+  const auto with_backlog = [](uint64_t tier_parts, uint64_t half_ranges) {
+    DiskBudget budget = LargeBudgetWith(true, tier_parts, 300, 0);
+    budget.usage.newest = half_ranges * budget.RangeBytes() / 2;
+    return budget;
+  };
+  EXPECT_EQ(with_backlog(700, 4).Admission(), DiskAdmission::kOpen);
+  EXPECT_GT(with_backlog(700, 8).Allowance(), 30 * kMb);
+  EXPECT_EQ(with_backlog(850, 2).Admission(), DiskAdmission::kOpen);
+  EXPECT_GT(with_backlog(850, 3).Allowance(), 30 * kMb);
+  EXPECT_EQ(with_backlog(850, 4).Allowance(), 512U << 10);
+}
+
 TEST(DiskBudget, TheWritersOfALargeCacheStopBelowItsLimit) {
   EXPECT_EQ(LargeBudgetWith(true, 860, 300, 120).Admission(), DiskAdmission::kSlowed);
   EXPECT_EQ(LargeBudgetWith(true, 860, 300, 130).Admission(), DiskAdmission::kHeld);

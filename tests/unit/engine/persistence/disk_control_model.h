@@ -199,6 +199,7 @@ class DiskControlModel {
               .outside = Whole(log_ + replaced_),
               .pending = Whole(dirty_),
               .compacting = Whole(compacting_),
+              .merge_speed = Whole(settings_.compaction_speed * 1000 / kTickMs),
               .admitted = Whole(seen_.admitted)};
   }
 

@@ -43,6 +43,8 @@ constexpr uint64_t kCompactionCeilingMark = 35;
 constexpr uint64_t kSteadySlowedMark = 20;
 constexpr uint64_t kSteadyCompactionCeilingMark = 29;
 constexpr uint64_t kSteadyHeldMark = 33;
+// The lowest pace adds little to a large cache, so its writers keep that pace up to this mark.
+constexpr uint64_t kLargeHeldMark = 38;
 constexpr uint64_t kSteadySlowedTierMark = 3;
 constexpr uint64_t kSteadyTierMark = 13;
 
@@ -73,6 +75,8 @@ constexpr uint64_t PercentOf(uint64_t bytes, uint64_t percent) {
 uint64_t LeastWorkspaceScale(uint64_t limit) {
   return std::max(std::min(limit, kSmallLimitBytes), PercentOf(limit, kLeastScalePercent));
 }
+
+bool IsLarge(uint64_t limit) { return LeastWorkspaceScale(limit) > kSmallLimitBytes; }
 
 // A job of a large store takes many seconds, and frees nothing before its end. Writers that got a
 // fixed share of the room each second would use it up early and then stand still. So the pace falls
@@ -217,9 +221,8 @@ uint64_t DiskBudget::Allowance() const {
       return std::max(std::min(in_files, in_tier) / 3, least_pace);
     // The snapshot that frees these files takes long only in a large store.
     const uint64_t by_files =
-        LeastWorkspaceScale(limit) > kSmallLimitBytes
-            ? PaceFor(in_files, Mark(kSteadyHeldMark) - Mark(kSteadySlowedMark))
-            : in_files;
+        IsLarge(limit) ? PaceFor(in_files, Mark(kSteadyHeldMark) - Mark(kSteadySlowedMark))
+                       : in_files;
     const uint64_t by_tier = PaceFor(in_tier, Mark(kSteadyTierMark) - Mark(kSteadySlowedTierMark));
     // A tier that has grown further shows that the merges do not gain on the writers.
     const uint64_t lowest = usage.tier < Mark(kSteadySlowedMark) ? beside_merges : 0;
@@ -341,7 +344,8 @@ bool DiskBudget::SteadyCacheIsFull() const {
       std::max(usage.total - std::min(usage.total, usage.compacting), usage.tier + usage.outside);
   const uint64_t beside_tier = usage.tier + PercentOf(WorkspaceScale(), kSteadySlowedMark);
   const uint64_t highest = PercentOf(limit, kStepAbovePercent) + PercentOf(limit, kSteadyHeldMark);
-  return without_jobs + usage.pending > std::clamp(beside_tier, Mark(kSteadyHeldMark), highest);
+  const uint64_t usual = Mark(IsLarge(limit) ? kLargeHeldMark : kSteadyHeldMark);
+  return without_jobs + usage.pending > std::min(std::max(beside_tier, usual), highest);
 }
 
 DiskAdmission DiskBudget::Admission() const {

@@ -209,9 +209,10 @@ TEST(DiskBudget, ACacheDoesNotGetFullWithABacklogInLevelZero) {
   EXPECT_EQ(with_backlog(850, 4).Allowance(), 512U << 10);
 }
 
-TEST(DiskBudget, TheWritersOfALargeCacheStopBelowItsLimit) {
-  EXPECT_EQ(LargeBudgetWith(true, 860, 300, 120).Admission(), DiskAdmission::kSlowed);
-  EXPECT_EQ(LargeBudgetWith(true, 860, 300, 130).Admission(), DiskAdmission::kHeld);
+TEST(DiskBudget, TheWritersOfALargeCacheStopJustAboveItsLimit) {
+  EXPECT_EQ(LargeBudgetWith(true, 860, 300, 145).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(LargeBudgetWith(true, 860, 300, 145).Allowance(), 512U << 10);
+  EXPECT_EQ(LargeBudgetWith(true, 860, 300, 150).Admission(), DiskAdmission::kHeld);
   EXPECT_TRUE(LargeBudgetWith(true, 860, 300, 51).SnapshotDue(true));
   EXPECT_FALSE(LargeBudgetWith(true, 500, 300, 110).SnapshotDue(true));
 }

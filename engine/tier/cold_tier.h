@@ -107,6 +107,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   bool Congested() const { return writes_->Congested(); }
   void KeepSpaces() { writes_->KeepSpaces(); }
   void LetSpacesGo() { writes_->LetSpacesGo(); }
+  bool HasSpacesToDrop() const { return writes_->Figures().forgotten_spaces > 0; }
   StoredTypes& stored_types() { return stored_types_; }
 
   // The damage that has been met and is not contained yet. No checkpoint is made meanwhile, because

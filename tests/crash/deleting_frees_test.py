@@ -365,6 +365,28 @@ def case_snapshots_of_deletions_leave_room_for_flushall(store):
     eventually("writes resume", lambda: store.send([new_string(0)])[0], PATIENCE_S)
 
 
+def case_small_snapshots_leave_room_for_flushall(store):
+    """After each snapshot, another program takes the space that the store had released for it. It
+    leaves so much that the store does not see a full disk."""
+    store.server.wrapper = faulty_disk_wrapper(store.fault)
+    store.start("--appendonly", "no").delete([new_string(n) for n in range(5500)])
+    store.client.must("COMPACT")
+    store.server.kill()
+    with open(store.reserve, "wb") as reserve:
+        reserve.write(bytes(900 << 10))
+    store.neighbour.fill()
+    os.symlink("compactions", store.fault)
+    store.start()
+    for _ in range(8):
+        eventually("SAVE ends", lambda: "in progress" not in store.client.command("SAVE"),
+                   PATIENCE_S)
+        store.neighbour.fill(left=40 << 10)
+    store.neighbour.fill()
+    os.unlink(store.fault)
+    store.delete([("FLUSHALL",)])
+    store.expect_writes()
+
+
 def case_replica(store):
     """The primary's deletions reach a replica whose disk is full."""
     with ServerProcess(store.options.server, ["--appendonly", "no", "--save", ""]) as primary:

@@ -47,6 +47,9 @@ struct DiskUsage {
   uint64_t free_before_loan = 0;
   uint64_t kept_from_step = 0;  // This is VolumeBudget::KeptFromStep for the running step.
   bool is_saved = false;        // Nothing has changed since the last snapshot or rewrite.
+  // The store has no keys, or its tier has yet to drop a flushed database. This is measured only
+  // for a save.
+  bool is_flushed = false;
   // These two apply if the tier is on another volume, so that a snapshot has to copy it.
   uint64_t free_for_tier = kUnlimited;
   uint64_t copied = 0;

@@ -13,6 +13,7 @@
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/keyspace/shard_residency.h"
+#include "engine/keyspace/shard_size.h"
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/save/save_scheduler.h"
@@ -37,6 +38,11 @@ uint64_t BytesOnlyInMemory(keyspace::Keyspace& keyspace) {
     shard.lock.Unlock();
   }
   return bytes;
+}
+
+bool IsFlushed(Core& core, const DataDirectory& directory) {
+  return (directory.has_tier() && directory.tier()->HasSpacesToDrop()) ||
+         keyspace::CountStoredKeys(core.keyspace()) == 0;
 }
 
 uint64_t SizeOrZero(const std::string& path) {
@@ -204,6 +210,7 @@ void DiskMeter::Measure() {
   usage.frames = frames;
   usage.is_saved = is_saved;
   usage.saving = most_urgent_.load() != Borrower::kCompaction;
+  usage.is_flushed = usage.saving && !core_.loading() && IsFlushed(core_, directory_);
   usage.occupied_before_loan = occupied_before_loan_.load();
   usage.free_before_loan = free_before_loan_.load();
   usage.kept_from_step = kept_from_step_.load();

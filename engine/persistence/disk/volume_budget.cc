@@ -74,8 +74,9 @@ uint64_t VolumeBudget::Occupied() const {
 }
 
 // A snapshot that fits only into the room for further deletions is worth more than those, because
-// it frees the log. FLUSHALL must remain possible if it fails all the same. A compaction never gets
-// that room, because it frees nothing before the next snapshot.
+// it frees the log. FLUSHALL must remain possible if it fails all the same, or if another program
+// takes its room, so only the snapshot after a flush gets the last space. A compaction never gets
+// the room for deletions, because it frees nothing before the next snapshot.
 uint64_t VolumeBudget::NeverLent() const {
   if (!usage.saving) return std::max(ForDeletions(), usage.kept_from_step);
   if (usage.compacting > 0) {
@@ -83,8 +84,10 @@ uint64_t VolumeBudget::NeverLent() const {
                     ExcessOver(usage.kept_from_step, ForSnapshot() + kEmptySnapshotBytes));
   }
   const uint64_t both = usage.free + usage.reserve;
-  if (usage.pending < kEmptySnapshotBytes && both < 2 * ForDeletions())
-    return std::min(ForDeletions(), ExcessOver(both, kVolumeMegabyte));
+  if (usage.pending < kEmptySnapshotBytes && both < 2 * ForDeletions()) {
+    return std::clamp(ExcessOver(both, kVolumeMegabyte), usage.is_flushed ? 0 : kEmptySnapshotBytes,
+                      ForDeletions());
+  }
   // The data usually takes less on disk than in memory.
   const bool may_fit = usage.pending < 2 * both;
   const bool fits_without = both >= ForDeletions() + ForSnapshot() + kVolumeMegabyte;

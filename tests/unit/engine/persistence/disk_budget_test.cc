@@ -429,6 +429,16 @@ TEST(VolumeBudget, ASnapshotGetsTheRoomForDeletionsOnlyIfThatMayMakeItFit) {
   EXPECT_GT(volume.NeverLent(), 10 * kMb);
 }
 
+TEST(VolumeBudget, OnlyTheSnapshotAfterAFlushGetsTheLastOfTheReserve) {
+  VolumeBudget volume = VolumeWith(800, 0, 0);
+  volume.usage.reserve = kMb * 3 / 4;
+  volume.usage.saving = true;
+  EXPECT_EQ(volume.NeverLent(), kMb / 2);
+  EXPECT_GE(volume.ReserveTarget(ReserveLoan::kOnDemand), kMb / 2);
+  volume.usage.is_flushed = true;
+  EXPECT_EQ(volume.NeverLent(), 0u);
+}
+
 TEST(VolumeBudget, ALoanThatAnotherProgramTakesIsNotRepeated) {
   VolumeBudget volume = VolumeWith(800, 0, 0);
   volume.usage.occupied_before_loan = volume.Occupied();

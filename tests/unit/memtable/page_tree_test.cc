@@ -154,7 +154,10 @@ TEST(PageTree, WhatIsWrittenOverIsNoLongerWhatOthersHave) {
       EXPECT_EQ(copy.page(copy.AtRank(rank = 1001)), before);
       EXPECT_EQ(PieceMark(*copy.Block(copy.AtRank(rank = 1001))).number(), 7U);
     }
-    EXPECT_EQ(tree.allocated_bytes(), allocated);
+    // The allocator may give the copy of a block another usable size than the original has.
+    EXPECT_EQ(tree.allocated_bytes(),
+              shared ? TotalsOf(tree.root(), tree.height()).bytes : allocated);
+    EXPECT_EQ(tree.page(place).size(), before.size());
   }
 }
 

@@ -239,20 +239,13 @@ def case_a_program_that_goes_on_filling(store):
 
 def fill_during_a_compaction(store, goes_on):
     """Without the AOF, the store has lent its reserve for a third of the volume just then."""
-    def compacts():
-        return store.client.command("COMPACT") == "OK"
-
     numbers = store.start("--appendonly", "no").fill(new_string)
     store.delete([("DEL", key(n)) for n in numbers[len(numbers) // 2:]])
-    eventually("COMPACT finds room", compacts, PATIENCE_S)
+    eventually("COMPACT finds room", lambda: store.client.command("COMPACT") == "OK", PATIENCE_S)
     numbers = numbers[:len(numbers) // 2]
 
     def fills_during_compaction():
-        # Both versions nearly fill the volume. If a compaction then takes the room of a snapshot or
-        # an eviction for seconds, writes are refused, and this attempt does not count.
-        if not all(store.send([new_string(n) for n in numbers])):
-            eventually("COMPACT finds room again", compacts, PATIENCE_S)
-            return False
+        store.delete([new_string(n) for n in numbers])
         with store.server.connect(timeout_s=PATIENCE_S) as other:
             other.send(b"COMPACT\r\n")
             while not select.select([other.socket], [], [], 0)[0]:

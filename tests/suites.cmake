@@ -16,6 +16,7 @@ set(ARGUMENTS_compat/eviction --megabytes 16)
 set(ARGUMENTS_crash/large_collections --times 3 --kills 2)
 if(NOT HOLDFAST_CLUSTER)
   set(ARGUMENTS_crash/swarm --cluster none)
+  set(ARGUMENTS_crash/full_disk_swarm --hosts server,embedded,replica)
   set(ARGUMENTS_compat/migration_guide --only standalone)
   set(ARGUMENTS_crash/operator_swarm --topology sentinel)
   set(ARGUMENTS_crash/operator_swarm_checks --only replicas)
@@ -81,7 +82,7 @@ add_suite("compat/differential tiered long" compat/differential_test.py --spill-
 add_suite(libraries libraries/run --quick --strict)
 
 mark_long("compat/differential tiered long" compat/events compat/harnesses crash/endurance
-          crash/large_collections crash/large_restore crash/operator_swarm
+          crash/full_disk_swarm crash/large_collections crash/large_restore crash/operator_swarm
           crash/operator_swarm_checks crash/swarm_checks libraries)
 # Each of these covers one feature, and tools/dev/check runs it when that feature's code changes.
 mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob compat/loading

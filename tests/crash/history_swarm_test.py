@@ -8,14 +8,12 @@ place of the server's, which must then stay as they are. A model has the data af
   history_swarm_test.py --seeds 300 --keep-going
 """
 
-import argparse
 import collections
 import json
 import os
 import random
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -23,11 +21,11 @@ import time
 import traceback
 from pathlib import Path
 
-from harness.campaign import Result, leave, parse_seeds, run_seeds
+from harness.campaign import Result, parse_campaign, report_campaign
 from harness.cases import PROBLEMS
 from harness.checks import PATIENCE_S, expect
 from harness.deployment import await_saves, call
-from harness.server_process import ServerProcess, add_server_argument, aof_check, server_under_test
+from harness.server_process import ServerProcess, aof_check
 from harness.shifted_clock import ShiftedClock
 
 POSITION = re.compile(r"\d+\.\d{3}@\d+")
@@ -236,27 +234,5 @@ def run_seed(seed, options):
             run.server.kill()
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    add_server_argument(parser)
-    parser.add_argument("--seeds", type=parse_seeds, default="4", help="N, A-B or A-")
-    parser.add_argument("--seconds", type=float, default=0, help="start no seed after this time")
-    parser.add_argument("--jobs", type=int, default=2, help="seeds that run at the same time")
-    parser.add_argument("--keep-going", action="store_true", help="do not stop at a finding")
-    options = parser.parse_args()
-    options.server = server_under_test(options)
-    signal.signal(signal.SIGTERM, leave)
-    counts, failed = collections.Counter(), []
-    for result in run_seeds(run_seed, iter(vars(options).pop("seeds")), options):
-        counts.update(result.counts, seeds=1)
-        if result.kind:
-            failed.append(result.seed)
-            print(result.report, flush=True)
-    print("%(seeds)d seeds, %(restores)d restores, %(refusals)d refusals: " % counts
-          + (f"FAILED in {sorted(failed)}" if failed else "no findings"))
-    return 1 if failed else 0
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(int(report_campaign(run_seed, parse_campaign(__doc__, "4"))))

@@ -8,6 +8,8 @@ import signal
 import sys
 import time
 
+from harness.server_process import add_server_argument, server_under_test
+
 # `kind` is that of the seed's finding, or None.
 Result = collections.namedtuple("Result", "seed kind report counts")
 
@@ -46,3 +48,33 @@ def leave(*_):
     """Lets running seeds kill their servers and remove their files, undisturbed by more signals."""
     signal.signal(signal.SIGTERM, lambda *_: None)
     sys.exit(1)
+
+
+def parse_campaign(description, default_seeds, options=()):
+    """Reads the command line of a swarm test. `options` come from `option` in cases.py."""
+    parser = argparse.ArgumentParser(description=description,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_server_argument(parser)
+    parser.add_argument("--seeds", type=parse_seeds, default=default_seeds, help="N, A-B or A-")
+    parser.add_argument("--seconds", type=float, default=0, help="start no seed after this time")
+    parser.add_argument("--jobs", type=int, default=2, help="seeds that run at the same time")
+    parser.add_argument("--keep-going", action="store_true", help="do not stop at a finding")
+    for name, settings in options:
+        parser.add_argument(name, **settings)
+    parsed = parser.parse_args()
+    parsed.server = server_under_test(parsed)
+    return parsed
+
+
+def report_campaign(run_seed, options):
+    """Runs the seeds, prints their findings and counts, and returns whether any has failed."""
+    signal.signal(signal.SIGTERM, leave)
+    counts, failed = collections.Counter(), []
+    for result in run_seeds(run_seed, iter(vars(options).pop("seeds")), options):
+        counts.update(result.counts, seeds=1)
+        if result.kind:
+            failed.append(result.seed)
+            print(result.report, flush=True)
+    print(", ".join(f"{name}: {count}" for name, count in sorted(counts.items())))
+    print(f"FAILED in {sorted(failed)}" if failed else "no findings")
+    return bool(failed)

@@ -3,6 +3,7 @@
 #include <unordered_set>
 
 #include "holdfast/check.h"
+#include "snapshot/env/table_files.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rows/row_cursor.h"
@@ -12,12 +13,17 @@ namespace holdfast::snapshot {
 // RocksDB never uses the number of a table again, also after a start from a checkpoint.
 Status VerifyNewTables(const LiveTier& tier, FileSystem& files, const std::string& checkpoint,
                        const std::string& previous) {
+  // A sync of the AOF may have to wait for all of these writes.
+  constexpr uint64_t kMostStartedBytes = uint64_t{128} << 20;
+  uint64_t started_bytes = 0;
   std::unordered_set<std::string> old;
   if (const auto names = files.List(previous); names && !previous.empty())
     old.insert(names->begin(), names->end());
   for (const std::string& name : HF_TRY(files.List(checkpoint))) {
-    if (name.ends_with(".sst") && !old.contains(name))
-      HF_TRY_STATUS(tier.VerifyTable(aof::JoinPath(checkpoint, name)));
+    if (!name.ends_with(".sst") || old.contains(name)) continue;
+    const std::string path = aof::JoinPath(checkpoint, name);
+    if (started_bytes < kMostStartedBytes) started_bytes += StartWritingTable(path);
+    HF_TRY_STATUS(tier.VerifyTable(path));
   }
   return {};
 }

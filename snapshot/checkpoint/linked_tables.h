@@ -15,6 +15,7 @@
 namespace holdfast::snapshot {
 
 // D4: verifies the tables that the previous checkpoint does not have. `previous` may be empty.
+// The disk begins to write them meanwhile, which shortens the sync of the checkpoint.
 Status VerifyNewTables(const LiveTier& tier, FileSystem& files, const std::string& checkpoint,
                        const std::string& previous);
 

@@ -1,5 +1,6 @@
 #include "snapshot/env/key_lookups.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -40,8 +41,11 @@ void KeyLookups::TryAll(const Family& family, std::span<const rocksdb::Slice> ke
     for (size_t i = 0; i < keys.size(); ++i)
       statuses_[i] = family.db.Get(options, family.handle, keys[i], &values_[i]);
   } else if (!keys.empty()) {
+    // RocksDB would sort them again, and that costs a twentieth of the lookups.
+    const bool is_sorted = std::ranges::is_sorted(
+        keys, [](const rocksdb::Slice& a, const rocksdb::Slice& b) { return a.compare(b) < 0; });
     family.db.MultiGet(options, family.handle, keys.size(), keys.data(), values_.data(),
-                       statuses_.data());
+                       statuses_.data(), is_sorted);
   }
 }
 

@@ -63,6 +63,7 @@ constexpr uint64_t kLeastPacePart = 400;
 constexpr double kMostDroppedShareOnVolume = 0.3;
 
 constexpr uint64_t kTablesPerScale = 64;
+constexpr uint64_t kMostUnitsPerTable = 2;
 constexpr uint64_t kLeastScaleBytes = uint64_t{2} << 20;
 constexpr uint64_t kLargestTableBytes = uint64_t{32} << 20;
 
@@ -269,8 +270,11 @@ bool DiskBudget::FarBelowLimit() const { return Used() < PercentOf(limit, kIdleP
 // After the limit was lowered, steps that are sized by the limit alone would be far too many.
 uint64_t DiskBudget::Scale() const { return std::max({limit, usage.tier, kLeastScaleBytes}); }
 
+// Each step has a fixed cost and takes about one table, so tables are as large as the marks allow.
 uint64_t DiskBudget::TableBytes() const {
-  return std::min(LeastWorkspaceScale(Scale()) / kTablesPerScale, kLargestTableBytes);
+  return std::min({Scale() / kTablesPerScale,
+                   PercentOf(LeastWorkspaceScale(Scale()), kMostUnitsPerTable),
+                   kLargestTableBytes});
 }
 
 // Each range has a few small tables, so a small store has only half as many ranges.

@@ -2,8 +2,8 @@
 
 #include <unordered_set>
 
+#include "aof/early_write.h"
 #include "holdfast/check.h"
-#include "snapshot/env/table_files.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rows/row_cursor.h"
@@ -22,7 +22,7 @@ Status VerifyNewTables(const LiveTier& tier, FileSystem& files, const std::strin
   for (const std::string& name : HF_TRY(files.List(checkpoint))) {
     if (!name.ends_with(".sst") || old.contains(name)) continue;
     const std::string path = aof::JoinPath(checkpoint, name);
-    if (started_bytes < kMostStartedBytes) started_bytes += StartWritingTable(path);
+    if (started_bytes < kMostStartedBytes) started_bytes += aof::StartWritingFile(path);
     HF_TRY_STATUS(tier.VerifyTable(path));
   }
   return {};

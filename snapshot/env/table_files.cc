@@ -73,16 +73,6 @@ void PrefetchTableEnds(const std::string& directory, std::span<const std::string
   }
 }
 
-// A call that waits would take an error of these writes away from the sync.
-uint64_t StartWritingTable(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (fd < 0) return 0;
-  const off_t bytes = ::lseek(fd, 0, SEEK_END);
-  ::sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-  ::close(fd);
-  return static_cast<uint64_t>(std::max(bytes, off_t{0}));
-}
-
 std::unordered_set<std::string> SharedTables(const std::string& directory,
                                              const std::string& other) {
   std::unordered_set<std::string> shared;

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <span>
 #include <string>
 #include <unordered_set>
@@ -18,10 +17,6 @@ inline constexpr size_t kTableEndsPerBatch = 128;
 // Brings the ends of these tables, which have their footers and properties, into the page cache.
 // Names of other files are skipped.
 void PrefetchTableEnds(const std::string& directory, std::span<const std::string> names);
-
-// Starts to write the table from the page cache to the disk, and returns its size. Only a later
-// sync makes the table durable, and that sync also reports a write that has failed.
-uint64_t StartWritingTable(const std::string& path);
 
 // Returns the names of the tables that are hard links to the same file in both directories. The
 // name alone is not enough, because a copy or a repaired table has the same one.

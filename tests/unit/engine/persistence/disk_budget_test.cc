@@ -433,8 +433,9 @@ TEST(VolumeBudget, OnlyTheSnapshotAfterAFlushGetsTheLastOfTheReserve) {
   VolumeBudget volume = VolumeWith(800, 0, 0);
   volume.usage.reserve = kMb * 3 / 4;
   volume.usage.saving = true;
-  EXPECT_EQ(volume.NeverLent(), kMb / 2);
-  EXPECT_GE(volume.ReserveTarget(ReserveLoan::kOnDemand), kMb / 2);
+  constexpr uint64_t kKeptBytes = uint64_t{512} << 10;
+  EXPECT_EQ(volume.NeverLent(), kKeptBytes);
+  EXPECT_GE(volume.ReserveTarget(ReserveLoan::kOnDemand), kKeptBytes);
   volume.usage.is_flushed = true;
   EXPECT_EQ(volume.NeverLent(), 0u);
 }

@@ -14,6 +14,7 @@ This command runs a longer campaign:
 import collections
 import contextlib
 import os
+import re
 import resource
 import socket
 import ssl
@@ -122,6 +123,19 @@ def case_leader_keeps_to_the_credit_and_ends_a_broken_tunnel(cluster, leader, _)
         same(incoming.read(), b"")
     wait_for("the twins end", lambda: not twins(leader))
     same([leader.must("RPUSH", "q", "x"), leader.must("LLEN", "q")], [1, 1])
+
+
+def case_offset_of_the_leader_includes_each_acknowledged_write(_, leader, follower):
+    """The cases below count entries with this offset, however quickly their writes end."""
+    with follower.connect() as client, leader.connect() as observer:
+        def offset():
+            text = observer.must("INFO", "replication")
+            return int(re.search(rb"master_repl_offset:(\d+)", text)[1])
+
+        for _ in range(200):
+            before = offset()
+            client.must("INCR", "n")
+            expect("the offset has passed %d" % before, offset() > before)
 
 
 def case_pipelines_share_commits(_, leader, follower):

@@ -398,6 +398,10 @@ void RaftThread::Turn() {
     published_leader_ = leader;
     published_ms_ = now_ms;
     Publish();
+  } else if (replica_ != nullptr && replica_->consensus().leads()) {
+    // A client that has a reply to its write expects `master_repl_offset` to include that write.
+    const RaftLog& log = replica_->consensus().log();
+    board_.PublishLogEnd(log.last_index(), log.TermOf(log.last_index()));
   }
   const int64_t next_ms =
       publishes ? checked_ms_ + kCheckIntervalMs : published_ms_ + kPublishIntervalMs;

@@ -43,6 +43,12 @@ bool StatusBoard::Publish(ClusterView view) {
   return changed;
 }
 
+void StatusBoard::PublishLogEnd(uint64_t last_index, uint64_t last_term) {
+  const MutexLock lock(mutex_);
+  view_.last_index = last_index;
+  view_.last_term = last_term;
+}
+
 void StatusBoard::ReportChanges(const ClusterView& before, const ClusterView& now) const {
   if (!HaveSameMembers(before, now)) {
     std::string text = "The cluster's members are:";

@@ -16,6 +16,8 @@ class StatusBoard {
 
   // It fills in the view's count of leader changes. Returns true if leader or term changed.
   bool Publish(commands::ClusterView view);
+  // Updates only the end of the log, which is cheap enough to do after every entry.
+  void PublishLogEnd(uint64_t last_index, uint64_t last_term);
   commands::ClusterView View() const;
   commands::LeaderView Leader() const;
 

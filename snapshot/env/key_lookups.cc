@@ -1,5 +1,7 @@
 #include "snapshot/env/key_lookups.h"
 
+#include <rocksdb/comparator.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -12,6 +14,7 @@ namespace holdfast::snapshot {
 KeyLookups::KeyLookups(const Family& family, std::span<const rocksdb::Slice> keys, bool only_cached)
     : values_(keys.size()), statuses_(keys.size()) {
   HF_CHECK(family.handle != nullptr);
+  HF_DCHECK(family.handle->GetComparator() == rocksdb::BytewiseComparator());
   if (only_cached) {
     TryAll(family, keys);
     return;

@@ -264,6 +264,12 @@ TEST(DiskBudget, TheFilesExceedOnlyASmallLimitByMuch) {
   }
 }
 
+TEST(DiskBudget, ATableIsASmallPartOfTheLimitAndOfTheWorkspace) {
+  EXPECT_EQ(DiskBudget{.limit = 64 * kMb}.TableBytes(), kMb);
+  EXPECT_EQ(DiskBudget{.limit = 2000 * kMb}.TableBytes(), 16'800'000U);
+  EXPECT_EQ(DiskBudget{.limit = 100'000 * kMb}.TableBytes(), uint64_t{32} << 20);
+}
+
 TEST(DiskBudget, WritersAreSlowedIfNewTablesPileUp) {
   DiskBudget budget = BudgetWith(false, 500, 100, 0);
   budget.usage.newest = 2 * budget.RangeBytes();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/keyspace/damaged_keys.h"
+#include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
 #include "memtable/damaged_value.h"
@@ -270,6 +271,14 @@ void LoadSet::InheritPieces(LoadSet& previous) {
     return true;
   });
   for (auto& kept : std::exchange(previous.kept_pages_, {})) kept_pages_.push_back(std::move(kept));
+}
+
+void LoadSet::WantHeaderIn(Keyspace& keyspace, SpaceId space, std::string_view name) {
+  KeyHandle key = keyspace.Handle(0, name);
+  LockedShards locks(keyspace);
+  locks.LockOne(*key.shard);
+  key.database = keyspace.DatabaseOf(space);
+  if (key.database >= 0) Want(keyspace, key, Need::kHeader);
 }
 
 void LoadSet::WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need) {

@@ -126,7 +126,10 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   Presence Want(Keyspace& keyspace, const KeyHandle& key, Need need,
                 std::optional<memtable::ValueType> type = std::nullopt);
 
-  // The same for a key of a later command of the pipeline, as far as the allowance for reading
+  // Wants the header of a key, unless its space has been flushed. No lock is held.
+  void WantHeaderIn(Keyspace& keyspace, SpaceId space, std::string_view name);
+
+  // Like Want, for a key of a later command of the pipeline, as far as the allowance for reading
   // ahead permits. Long values are not read, and all that is wanted from now on is optional.
   void WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need);
   // Runs a plan if the key is in memory and its collection has cold parts, and adds what is missing

@@ -177,16 +177,22 @@ Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between) 
   return {};
 }
 
-PieceTables::List PieceCleaner::TakeOldest() {
+PieceTables::List PieceCleaner::TakeOldest(int64_t now_ms) {
   const MutexLock lock(mutex_);
   const auto all = tables_.All();
   std::vector<PieceTableFacts> facts = FactsOf(*all);
   ExcludeUnreadable(*all, facts, Clock::now());
+  for (size_t i = 0; i < facts.size(); ++i) {
+    if ((*all)[i]->expiry_ms() <= now_ms) facts[i].age = UINT64_MAX;
+  }
   const std::optional<CleaningJob> job = PlanEviction(facts, RulesFor(Effort::kSteady));
   if (!job) return {};
   HF_CHECK(job->count > 0 && job->first + job->count <= all->size());
   const Tables chosen = Tables(*all).subspan(job->first, job->count);
-  for (const PieceTables::Table& table : chosen) tables_.MoveToEndOfQueue(*table);
+  for (const PieceTables::Table& table : chosen) {
+    tables_.MoveToEndOfQueue(*table);
+    table->SetExpiry(INT64_MAX);
+  }
   return {chosen.begin(), chosen.end()};
 }
 

@@ -49,8 +49,8 @@ class PieceCleaner {
   Status Run(Effort effort, const std::function<Status()>& between = nullptr);
 
   // Returns the tables whose strings an eviction should look at next, and moves them to the end of
-  // the queue. They are neighbours.
-  PieceTables::List TakeOldest();
+  // the queue. They are neighbours. Tables whose strings have expired count as the oldest.
+  PieceTables::List TakeOldest(int64_t now_ms);
   // Rewrites the tables between these two piece numbers as one, unless few of their bytes are dead.
   // It returns the bytes that this frees.
   Result<uint64_t> CleanBetween(uint64_t first, uint64_t last);

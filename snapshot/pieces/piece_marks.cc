@@ -100,6 +100,7 @@ bool PieceMarks::Index(uint64_t last, uint64_t most_pieces) {
   for (Group group = First(); group.value_id != 0; group = After(group)) {
     const auto count = [&](uint64_t, uint64_t number, uint64_t bytes) {
       piece_bytes_ += bytes;
+      if (!IsChunkOwner(group.value_id)) page_bytes_ += bytes;
       return number <= last;
     };
     if (group.value_id <= last_listed_id_ || group.value_id > uint64_t{INT64_MAX} ||
@@ -229,6 +230,10 @@ double PieceMarks::LiveShare() const {
   const uint64_t dead = dead_bytes_.load();
   HF_CHECK(dead <= piece_bytes_);
   return static_cast<double>(piece_bytes_ - dead) / static_cast<double>(piece_bytes_);
+}
+
+double PieceMarks::ShareOfPages() const {
+  return static_cast<double>(page_bytes_) / static_cast<double>(piece_bytes_);
 }
 
 uint64_t PieceMarks::MemoryBytes() const {

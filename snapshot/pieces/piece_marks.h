@@ -60,6 +60,8 @@ class PieceMarks {
   uint64_t live_pieces() const { return pieces_ - dead_pieces_.load(); }
   // The share of the table's bytes that is not marked, from 0 to 1.
   double LiveShare() const;
+  // The share of the table's bytes that are not chunks of separate strings, whether marked or not.
+  double ShareOfPages() const;
   uint64_t MemoryBytes() const;
 
  private:
@@ -89,6 +91,7 @@ class PieceMarks {
   uint64_t highest_value_id_ = 0;  // It does not have kChunkOwnerBit.
   uint64_t pieces_ = 0;
   uint64_t piece_bytes_ = 0;
+  uint64_t page_bytes_ = 0;
   std::vector<std::atomic<uint64_t>> marks_;
   std::atomic<uint64_t> dead_pieces_{0};
   std::atomic<uint64_t> dead_bytes_{0};

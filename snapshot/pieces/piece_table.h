@@ -85,6 +85,9 @@ class PieceTable {
   // The value of PieceTables::Clock when its pieces landed, or were last chosen for an eviction.
   uint64_t queued_at() const { return queued_at_.load(); }
   void SetQueuedAt(uint64_t clock) { queued_at_.store(clock); }
+  // Most of its strings will have expired at this Unix time. Only an eviction finds that out.
+  int64_t expiry_ms() const { return expiry_ms_.load(); }
+  void SetExpiry(int64_t expiry_ms) { expiry_ms_.store(expiry_ms); }
   // Set if the newest checkpoint links the file.
   bool linked() const { return linked_.load(); }
   void SetLinked() { linked_.store(true); }
@@ -113,6 +116,7 @@ class PieceTable {
   OffsetBudget& budget_;
   std::atomic<uint64_t> settled_live_bytes_{kNotSettled};
   std::atomic<uint64_t> queued_at_{0};
+  std::atomic<int64_t> expiry_ms_{INT64_MAX};
   std::atomic<bool> linked_{false};
   std::atomic<bool> repaired_{false};
   std::atomic<bool> newly_repaired_{false};

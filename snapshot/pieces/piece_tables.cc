@@ -117,6 +117,7 @@ void PieceTables::Replace(std::span<const Table> tables, const Table& replacemen
   if (replacement != nullptr) {
     // At the end of the queue, old values that were merely copied would outlast newer ones.
     replacement->SetQueuedAt(std::ranges::max(tables, {}, &PieceTable::queued_at)->queued_at());
+    replacement->SetExpiry(std::ranges::max(tables, {}, &PieceTable::expiry_ms)->expiry_ms());
     Open(*replacement, /*only_cached=*/false);
   }
   const MutexLock lock(changing_);

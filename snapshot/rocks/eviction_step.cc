@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/entry.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/rocks/rocks_database.h"
@@ -39,6 +40,28 @@ std::vector<StoredValueList::Value> ValuesBetween(TierDatabase& database, uint64
   return values;
 }
 
+// Returns the time at which another step is worthwhile, because half of the tables' present size or
+// nearly all that expires will have expired. Data with a short TTL is thus copied at most once.
+std::optional<UnixMs> ExpiryOfMost(const EvictionStep::Tables& tables, UnixMs now_ms) {
+  std::vector<std::pair<UnixMs, uint64_t>> expiries;
+  uint64_t expiring_bytes = 0;
+  uint64_t lasting_bytes = 0;
+  for (const EvictionStep::Key& key : tables.keys) {
+    if (key.expiry_ms == memtable::kNoExpiry) lasting_bytes += key.bytes;
+    if (key.expiry_ms <= now_ms) continue;
+    expiries.emplace_back(key.expiry_ms, key.bytes);
+    expiring_bytes += key.bytes;
+  }
+  if (expiring_bytes < std::max(lasting_bytes, tables.bytes / 8)) return std::nullopt;
+  const uint64_t awaited_bytes = std::min(tables.bytes / 2, expiring_bytes - expiring_bytes / 16);
+  std::ranges::sort(expiries);
+  for (uint64_t expired_bytes = 0; const auto& [expiry_ms, bytes] : expiries) {
+    expired_bytes += bytes;
+    if (expired_bytes >= awaited_bytes) return expiry_ms;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 struct EvictionStep::State {
@@ -51,6 +74,14 @@ struct EvictionStep::State {
 uint64_t EvictionStep::KnownDeadBytes(const LiveTier& tier) {
   const PieceTables::Totals totals = tier.database_->piece_family->tables().Sum();
   return totals.bytes - totals.live_bytes;
+}
+
+uint64_t EvictionStep::PageBytes(const LiveTier& tier) {
+  double bytes = 0;
+  const auto all = tier.database_->piece_family->tables().All();
+  for (const PieceTables::Table& table : *all)
+    bytes += table->marks().ShareOfPages() * static_cast<double>(table->bytes());
+  return static_cast<uint64_t>(bytes);
 }
 
 bool EvictionStep::IsSeparateString(const LiveTier& tier, uint64_t value_id) {
@@ -79,10 +110,10 @@ Result<bool> EvictionStep::CleanWithoutDeleting() {
   return database_.piece_cleaner->Step(PieceCleaner::Effort::kSteady, PieceCleaner::Clock::now());
 }
 
-EvictionStep::Tables EvictionStep::TakeOldest() {
+EvictionStep::Tables EvictionStep::TakeOldest(UnixMs now_ms) {
   State& state = *state_;
   HF_CHECK(state.tables.empty());
-  state.tables = database_.piece_cleaner->TakeOldest();
+  state.tables = database_.piece_cleaner->TakeOldest(now_ms);
   if (state.tables.empty()) return {};
   Tables taken;
   for (const PieceTables::Table& table : state.tables) {
@@ -109,6 +140,9 @@ EvictionStep::Tables EvictionStep::TakeOldest() {
       key->bytes = bytes;
       taken.keys.push_back(*std::move(key));
     }
+  }
+  if (const std::optional<UnixMs> expiry_ms = ExpiryOfMost(taken, now_ms)) {
+    for (const PieceTables::Table& table : state.tables) table->SetExpiry(*expiry_ms);
   }
   return taken;
 }

@@ -32,9 +32,11 @@ class EvictionStep {
     std::vector<Key> keys = {};
   };
 
-  // These three need no step, and any thread may call them. The first returns the size of the
+  // These four need no step, and any thread may call them. The first returns the size of the
   // pieces and strings that the sweeps have found to be dead.
   static uint64_t KnownDeadBytes(const LiveTier& tier);
+  // The pages of large values take so much, also in tables that they share with separate strings.
+  static uint64_t PageBytes(const LiveTier& tier);
   static bool IsSeparateString(const LiveTier& tier, uint64_t value_id);
   // The caller has deleted so many keys whose values lie in their rows.
   static void NoteDeletedRows(LiveTier& tier, uint64_t rows);
@@ -48,8 +50,9 @@ class EvictionStep {
   // such job is worthwhile.
   Result<bool> CleanWithoutDeleting();
   // Chooses the tables, and moves them to the end of the queue. Keys that cannot be read are left
-  // out. Call it once, before the next two.
-  Tables TakeOldest();
+  // out. Call it once, before the next two. The tables return to the front of the queue when most
+  // of their keys have expired.
+  Tables TakeOldest(UnixMs now_ms);
   // Frees the strings of the deleted keys, and those that were dead before. The deletions must have
   // landed. It fails with kBusy while a snapshot links the tables, and can then be repeated.
   Status FreeStrings(std::span<const uint64_t> deleted_ids, const LiveTier::IsHeld& is_referenced);

@@ -142,14 +142,18 @@ void ColdDropper::DeleteFromBatch() {
     quota_bytes_ += threshold.ShareOf(one.worth) * static_cast<double>(one.key.bytes);
   std::ranges::sort(batch_, {},
                     [](const Candidate& one) { return std::pair(one.worth, one.tie_breaker); });
-  for (const Candidate& one : batch_) {
-    if (quota_bytes_ <= 0 || static_cast<double>(deleted_bytes_) >= goal_bytes) break;
-    if (!candidates_.Delete(one.key)) continue;
-    quota_bytes_ -= static_cast<double>(one.key.bytes);
-    deleted_bytes_ += one.key.bytes;
+  std::vector<DiskCandidates::Key> keys;
+  for (Candidate& one : batch_) keys.push_back(std::move(one.key));
+  const auto needs_more = [&] {
+    return quota_bytes_ > 0 && static_cast<double>(deleted_bytes_) < goal_bytes;
+  };
+  if (!needs_more()) keys.clear();
+  candidates_.Delete(keys, [&](const DiskCandidates::Key& key) {
+    quota_bytes_ -= static_cast<double>(key.bytes);
+    deleted_bytes_ += key.bytes;
     ++deleted_keys_;
-  }
-  candidates_.EndDeletions();
+    return needs_more();
+  });
   batch_.clear();
   batch_name_bytes_ = 0;
 }

@@ -65,26 +65,14 @@ bool ColdExpiry::FollowScan(BackgroundWriter& writer) {
 bool ColdExpiry::ReadAndDelete(BackgroundWriter& writer,
                                std::span<const keyspace::ColdHint> hints) {
   auto headers = std::make_shared<keyspace::LoadSet>(nullptr);
-  WantHeaders(hints, *headers);
+  for (const keyspace::ColdHint& hint : hints)
+    headers->WantHeaderIn(core_.keyspace(), hint.space, hint.name);
   ColdTier* cold = writer.thread.execution.cold_tier();
   cold != nullptr ? cold->ReadInBackground(*headers) : headers->ReadInPlace(core_.keyspace());
   const bool more = Delete(writer, hints);
   headers->Release(core_.keyspace());
   writer.thread.EndTurn();
   return more;
-}
-
-// In one go: the keys are then looked at one by one without a read.
-void ColdExpiry::WantHeaders(std::span<const keyspace::ColdHint> hints,
-                             keyspace::LoadSet& headers) {
-  keyspace::Keyspace& keyspace = core_.keyspace();
-  for (const keyspace::ColdHint& hint : hints) {
-    keyspace::KeyHandle key = keyspace.Handle(0, hint.name);
-    keyspace::LockedShards locks(keyspace);
-    locks.LockOne(*key.shard);
-    key.database = keyspace.DatabaseOf(hint.space);
-    if (key.database >= 0) headers.Want(keyspace, key, keyspace::Need::kHeader);
-  }
 }
 
 bool ColdExpiry::Delete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints) {

@@ -30,7 +30,6 @@ class ColdExpiry {
   bool FollowIndex(BackgroundWriter& writer, int& fruitless_looks);
   bool FollowScan(BackgroundWriter& writer);
   bool ReadAndDelete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints);
-  void WantHeaders(std::span<const keyspace::ColdHint> hints, keyspace::LoadSet& headers);
   // False: the log takes no more for now.
   bool Delete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints);
 

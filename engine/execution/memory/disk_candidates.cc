@@ -190,7 +190,7 @@ void DiskCandidates::SetWorth(const keyspace::Shard& shard, Key& key, memtable::
 
 double DiskCandidates::WorthOf(const Key& key, memtable::KeyOrder order,
                                const memtable::Entry* entry) const {
-  if (key.expiry_ms != memtable::kNoExpiry && key.expiry_ms <= now_ms_) return 0;
+  if (key.HasExpiredAt(now_ms_)) return 0;
   if (policy_.rank == eviction::Rank::kRandom) return 1;
   if (policy_.rank == eviction::Rank::kTtl) return static_cast<double>(key.expiry_ms - now_ms_);
   const eviction::UseHistory& history = keyspace_.use_history();
@@ -205,24 +205,43 @@ double DiskCandidates::WorthOf(const Key& key, memtable::KeyOrder order,
   return score / ((is_weighted ? std::pow(bytes, weight / 100.0) : bytes) * blur);
 }
 
-bool DiskCandidates::Delete(const Key& key) {
-  constexpr size_t kDeletionsPerTurn = 32;
-  HF_CHECK(key.worth.has_value());
-  if (has_given_up_) return false;
-  if (attempts_++ % kDeletionsPerTurn == 0 || !writer_.remover.MayDrop()) {
+void DiskCandidates::Delete(std::span<const Key> keys,
+                            const std::function<bool(const Key&)>& note_deleted) {
+  for (bool goes_on = !has_given_up_; goes_on && !keys.empty();) {
+    const std::span<const Key> batch = keys.first(std::min(keys.size(), kKeysPerDropStep));
+    const std::shared_ptr<keyspace::LoadSet> headers = ReadHeaders(batch);
+    goes_on = DeleteBatch(batch, note_deleted);
     writer_.thread.EndTurn();
-    if (!AwaitPermission()) return false;
+    headers->Release(keyspace_);
+    keys = keys.subspan(batch.size());
   }
-  if (!writer_.remover.DropCold(key.space, key.name)) return false;
-  if (key.is_in_row) tier_.NoteDroppedRow(key.bytes);
-  return true;
-}
-
-void DiskCandidates::EndDeletions() {
-  attempts_ = 0;
-  writer_.thread.EndTurn();
   // A deleted collection holds its pieces on disk until its memory has been freed.
   keyspace_.FreeDiscarded();
+}
+
+// A deletion needs the current header of its key, and would otherwise read that alone.
+std::shared_ptr<keyspace::LoadSet> DiskCandidates::ReadHeaders(std::span<const Key> keys) {
+  auto headers = std::make_shared<keyspace::LoadSet>(nullptr);
+  for (const Key& key : keys) headers->WantHeaderIn(keyspace_, key.space, key.name);
+  tier_.ReadInBackground(*headers);
+  return headers;
+}
+
+// Returns false if no further key is to be deleted.
+bool DiskCandidates::DeleteBatch(std::span<const Key> keys,
+                                 const std::function<bool(const Key&)>& note_deleted) {
+  constexpr size_t kDeletionsPerCommit = 32;
+  for (size_t attempts = 0; const Key& key : keys) {
+    HF_CHECK(key.worth.has_value());
+    if (attempts++ % kDeletionsPerCommit == 0 || !writer_.remover.MayDrop()) {
+      writer_.thread.EndTurn();
+      if (!AwaitPermission()) return false;
+    }
+    if (!writer_.remover.DropCold(key.space, key.name)) continue;
+    if (key.is_in_row) tier_.NoteDroppedRow(key.bytes);
+    if (!note_deleted(key)) return false;
+  }
+  return true;
 }
 
 // Begins a turn in which keys may be deleted. A pause or the log may forbid that for a while, and a

@@ -12,11 +12,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "engine/execution/memory/background_writer.h"
 #include "engine/keyspace/cold_store.h"
+#include "engine/keyspace/load.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -35,6 +38,10 @@ class DiskCandidates {
     bool is_in_row = false;     // The key's row holds its whole value.
     bool is_reference = false;  // Memory has only a reference to the key's string.
     std::optional<double> worth = std::nullopt;  // It is null if the key may not be deleted.
+
+    bool HasExpiredAt(UnixMs now_ms) const {
+      return expiry_ms != memtable::kNoExpiry && expiry_ms <= now_ms;
+    }
   };
   struct Visitor {
     std::function<void(Key)> take;  // It is called under the lock of the key's shard.
@@ -57,9 +64,9 @@ class DiskCandidates {
                     const Visitor& visitor);
   // Sets the worth of a key whose row the caller has found.
   void Rank(Key& key);
-  // Returns true if the key was deleted. Call EndDeletions before any work that takes long.
-  bool Delete(const Key& key);
-  void EndDeletions();
+  // Deletes the keys in their order, as far as they may still be deleted. It calls `note_deleted`
+  // after each deletion, and stops if that returns false.
+  void Delete(std::span<const Key> keys, const std::function<bool(const Key&)>& note_deleted);
   // A pause, the log or the loss of leadership has prevented deletions for too long.
   bool has_given_up() const { return has_given_up_; }
   eviction::Policy policy() const { return policy_; }
@@ -79,6 +86,8 @@ class DiskCandidates {
   void SetWorth(const keyspace::Shard& shard, Key& key, memtable::KeyOrder order,
                 const memtable::Entry* entry) const;
   double WorthOf(const Key& key, memtable::KeyOrder order, const memtable::Entry* entry) const;
+  std::shared_ptr<keyspace::LoadSet> ReadHeaders(std::span<const Key> keys);
+  bool DeleteBatch(std::span<const Key> keys, const std::function<bool(const Key&)>& note_deleted);
   bool AwaitPermission();
 
   keyspace::Keyspace& keyspace_;
@@ -88,7 +97,6 @@ class DiskCandidates {
   eviction::AccessRule rule_;
   UnixMs now_ms_ = 0;
   uint64_t most_key_bytes_ = 0;
-  size_t attempts_ = 0;  // So many deletions were tried since EndDeletions.
   int pauses_ = 0;
   bool has_given_up_ = false;
 };

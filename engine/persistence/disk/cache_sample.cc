@@ -103,6 +103,7 @@ void CacheSample::Add(const DiskCandidates::Key& key) {
     return;
   }
   if (!key.worth) return;
+  if (!is_separate) others_.emplace_back(*key.worth, key.bytes);
   worths_.Add(*key.worth, key.bytes);
   squared_bytes_ += static_cast<double>(key.bytes) * static_cast<double>(key.bytes);
 }
@@ -122,6 +123,23 @@ uint64_t CacheSample::DeadRowBytes(const snapshot::LiveTierLayout& layout) const
       static_cast<double>(layout.row_bytes + 1) / static_cast<double>(layout.raw_row_bytes + 1);
   return DeadBytes(layout.row_bytes + layout.spill_bytes,
                    stored_share * static_cast<double>(row_bytes_));
+}
+
+// Large keys are not sampled, so any of their bytes may lie below the threshold.
+bool CacheSample::HasVictimsBesideStrings(const EvictionThreshold& threshold,
+                                          const snapshot::LiveTierLayout& layout) const {
+  constexpr uint64_t kToleratedPartOfKeys = 32;
+  constexpr uint64_t kToleratedPartOfTier = 64;
+  uint64_t victims = 0;
+  uint64_t victim_bytes = 0;
+  for (const auto& [worth, bytes] : others_) {
+    if (!threshold.Reaches(worth)) continue;
+    ++victims;
+    victim_bytes += bytes;
+  }
+  const uint64_t bytes = snapshot::EvictionStep::PageBytes(tier_) + layout.long_value_bytes +
+                         static_cast<uint64_t>(static_cast<double>(victim_bytes) / coverage_);
+  return victims > strings_ / kToleratedPartOfKeys || bytes > layout.bytes / kToleratedPartOfTier;
 }
 
 // The sweeps know most of the dead strings, and the sample also shows the others.

@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
+#include <vector>
 
 #include "engine/execution/memory/disk_candidates.h"
 #include "eviction/worth_histogram.h"
@@ -28,6 +30,7 @@ class EvictionThreshold {
 
   // Of the keys at the threshold, it chooses `weight_of_ties` times their share.
   bool Chooses(const DiskCandidates::Key& key, double weight_of_ties) const;
+  bool Reaches(double worth) const { return threshold_.ShareOf(worth) > 0; }
 
  private:
   eviction::WorthHistogram::Threshold threshold_;
@@ -48,6 +51,9 @@ class CacheSample {
   // Large collections and strings above 1 MiB are not sampled, and count with their files.
   uint64_t LiveBytes(const snapshot::LiveTierLayout& layout) const;
   uint64_t DeadRowBytes(const snapshot::LiveTierLayout& layout) const;
+  // Whether a notable number or size of keys other than separate strings lies below the threshold.
+  bool HasVictimsBesideStrings(const EvictionThreshold& threshold,
+                               const snapshot::LiveTierLayout& layout) const;
 
  private:
   Status Draw(double chance, DiskCandidates& candidates, const std::function<Status()>& go_on);
@@ -63,6 +69,8 @@ class CacheSample {
   uint64_t strings_ = 0;
   uint64_t row_bytes_ = 0;
   uint64_t string_bytes_ = 0;
+  // These are the worths and sizes of the candidates that only a list of the rows finds.
+  std::vector<std::pair<double, uint64_t>> others_;
   eviction::WorthHistogram worths_;
   double squared_bytes_ = 0;  // It has the same keys as `worths_`.
 };

@@ -144,14 +144,13 @@ Status RowEvictor::DeleteChosen(Deletion& deletion) {
   HF_TRY_STATUS(deletion.hooks.go_on());
   if (deletion.chosen.empty()) return {};
   uint64_t rows = 0;
-  for (const DiskCandidates::Key& key : deletion.chosen) {
-    if (!deletion.candidates.Delete(key)) continue;
+  deletion.candidates.Delete(deletion.chosen, [&](const DiskCandidates::Key& key) {
     ++deletion.keys;
     deletion.bytes += key.bytes;
     rows += key.is_in_row ? 1 : 0;
-  }
+    return true;
+  });
   deletion.chosen.clear();
-  deletion.candidates.EndDeletions();
   snapshot::EvictionStep::NoteDeletedRows(tier_, rows);
   if (deletion.keys - deletion.landed_keys < kDeletionsPerLanding) return {};
   deletion.landed_keys = deletion.keys;

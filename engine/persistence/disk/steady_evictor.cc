@@ -104,14 +104,16 @@ Status SteadyEvictor::TakeSample(DiskCandidates& candidates, const StepHooks& ho
   ++samples_taken_;
   if (!sample.has_candidates()) return {};
   const snapshot::LiveTierLayout layout = tier_.Layout();
-  last_sample_.emplace(
-      SampleResult{.threshold = sample.ThresholdFor(ShareBelowThreshold(layout)),
-                   .live_share = EstimateLiveShare(sample.LiveBytes(layout), layout.bytes),
-                   .merges_rows = AreRowsWorthMerging(sample, layout),
-                   .policy = candidates.policy(),
-                   .taken_ms = candidates.now_ms(),
-                   .keys = keyspace::CountStoredKeys(keyspace),
-                   .bytes_left = layout.string_bytes / kSamplesPerPass});
+  const EvictionThreshold threshold = sample.ThresholdFor(ShareBelowThreshold(layout));
+  last_sample_.emplace(SampleResult{
+      .threshold = threshold,
+      .live_share = EstimateLiveShare(sample.LiveBytes(layout), layout.bytes),
+      .lists_rows = layout.string_bytes == 0 || sample.HasVictimsBesideStrings(threshold, layout),
+      .merges_rows = AreRowsWorthMerging(sample, layout),
+      .policy = candidates.policy(),
+      .taken_ms = candidates.now_ms(),
+      .keys = keyspace::CountStoredKeys(keyspace),
+      .bytes_left = layout.string_bytes / kSamplesPerPass});
   return {};
 }
 
@@ -124,9 +126,11 @@ double SteadyEvictor::EstimateLiveShare(uint64_t sampled_bytes, uint64_t tier_by
   return std::min(share, *live_share_);
 }
 
+// Listing all rows costs as much if almost none of their keys can be deleted here.
 Status SteadyEvictor::CleanRows(Context& context) {
   const RowEvictor::Outcome rows = HF_TRY(
-      rows_.Step(context.candidates, context.threshold, context.hooks, last_sample_->merges_rows));
+      rows_.Step(context.candidates, last_sample_->lists_rows ? context.threshold : std::nullopt,
+                 context.hooks, last_sample_->merges_rows));
   due_share_of_rows_ -= rows.taken_share;
   context.outcome.ends_pass = rows.ends_pass;
   context.outcome.deleted_keys += rows.deleted_keys;
@@ -135,7 +139,7 @@ Status SteadyEvictor::CleanRows(Context& context) {
 }
 
 Status SteadyEvictor::CleanStrings(snapshot::EvictionStep& step, Context& context) {
-  const snapshot::EvictionStep::Tables tables = step.TakeOldest();
+  const snapshot::EvictionStep::Tables tables = step.TakeOldest(context.candidates.now_ms());
   if (tables.bytes == 0) {
     context.outcome.works = false;
     return {};
@@ -143,7 +147,12 @@ Status SteadyEvictor::CleanStrings(snapshot::EvictionStep& step, Context& contex
   due_share_of_rows_ += static_cast<double>(tables.bytes) /
                         static_cast<double>(std::max(tier_.Layout().string_bytes, tables.bytes));
   HF_TRY_STATUS(context.hooks.go_on());
-  const std::vector<uint64_t> deleted_ids = DeleteStrings(tables, context);
+  std::vector<uint64_t> deleted_ids;
+  context.candidates.Delete(ChooseStrings(tables, context), [&](const DiskCandidates::Key& key) {
+    deleted_ids.push_back(key.string_id);
+    return true;
+  });
+  std::ranges::sort(deleted_ids);
   context.outcome.deleted_keys += deleted_ids.size();
   if (!deleted_ids.empty()) HF_TRY_STATUS(context.hooks.land_deletions());
   ColdTier& tier = *execution_.cold_tier();
@@ -154,38 +163,36 @@ Status SteadyEvictor::CleanStrings(snapshot::EvictionStep& step, Context& contex
   return {};
 }
 
-// Returns the ids of the strings whose keys it has deleted, in ascending order.
-std::vector<uint64_t> SteadyEvictor::DeleteStrings(const snapshot::EvictionStep::Tables& tables,
-                                                   Context& context) {
-  if (!context.threshold) return {};
+// Expired keys come first. Their strings would otherwise be copied just before they die.
+std::vector<DiskCandidates::Key> SteadyEvictor::ChooseStrings(
+    const snapshot::EvictionStep::Tables& tables, Context& context) {
+  std::vector<DiskCandidates::Key> chosen;
   std::vector<DiskCandidates::Key> victims;
-  uint64_t freeable_bytes = tables.dead_bytes;
+  uint64_t dead_bytes = tables.dead_bytes;
+  uint64_t victim_bytes = 0;
   for (const snapshot::EvictionStep::Key& stored : tables.keys) {
     DiskCandidates::Key key{stored.space, stored.name, stored.expiry_ms, stored.bytes,
                             stored.value_id};
+    const bool has_expired = key.HasExpiredAt(context.candidates.now_ms());
+    if (!has_expired && !context.threshold) continue;
     context.candidates.Rank(key);
-    if (!context.threshold->Chooses(key, kWeightOfOldTies)) continue;
-    freeable_bytes += stored.bytes;
-    victims.push_back(std::move(key));
+    if (has_expired ? !key.worth : !context.threshold->Chooses(key, kWeightOfOldTies)) continue;
+    (has_expired ? dead_bytes : victim_bytes) += stored.bytes;
+    (has_expired ? chosen : victims).push_back(std::move(key));
   }
-  // No key is deleted if that would free too little, or if the dead strings alone free enough.
+  // No live key is deleted if that would free too little, or if the dead strings free enough.
   const uint64_t least_bytes = tables.bytes / kLeastFreedPartOfTables;
-  if (freeable_bytes < least_bytes || tables.dead_bytes > tables.bytes / 2) return {};
+  if (dead_bytes + victim_bytes < least_bytes || dead_bytes > tables.bytes / 2) return chosen;
   // A table that was written under a higher limit may hold most of the cache.
   const uint64_t most_bytes = std::max(least_bytes, context.room_bytes / kMostFreedPartOfCache);
-  if (freeable_bytes > most_bytes)
+  if (dead_bytes + victim_bytes > most_bytes)
     std::ranges::stable_sort(victims, {}, &DiskCandidates::Key::worth);
-  std::vector<uint64_t> deleted_ids;
-  uint64_t freed_bytes = tables.dead_bytes;
-  for (const DiskCandidates::Key& key : victims) {
-    if (freed_bytes >= most_bytes) break;
-    if (!context.candidates.Delete(key)) continue;
-    deleted_ids.push_back(key.string_id);
-    freed_bytes += key.bytes;
+  for (DiskCandidates::Key& key : victims) {
+    if (dead_bytes >= most_bytes) break;
+    dead_bytes += key.bytes;
+    chosen.push_back(std::move(key));
   }
-  context.candidates.EndDeletions();
-  std::ranges::sort(deleted_ids);
-  return deleted_ids;
+  return chosen;
 }
 
 void SteadyEvictor::NoteYield(uint64_t taken_bytes, uint64_t freed_bytes, Outcome& outcome) {

@@ -24,7 +24,7 @@ class SteadyEvictor {
   // These are sizes of the live data.
   struct Bounds {
     uint64_t room_bytes = 0;   // The tier may take about so much.
-    uint64_t least_bytes = 0;  // Up to this size, a step deletes no key.
+    uint64_t least_bytes = 0;  // Up to this size, a step deletes no live key.
     uint64_t most_bytes = 0;   // Above this size, a step does nothing.
   };
   struct Outcome {
@@ -57,6 +57,7 @@ class SteadyEvictor {
   struct SampleResult {
     EvictionThreshold threshold;
     double live_share = 0;
+    bool lists_rows = true;
     bool merges_rows = true;
     eviction::Policy policy;
     UnixMs taken_ms = 0;
@@ -70,8 +71,8 @@ class SteadyEvictor {
   double EstimateLiveShare(uint64_t sampled_bytes, uint64_t tier_bytes);
   Status CleanRows(Context& context);
   Status CleanStrings(snapshot::EvictionStep& step, Context& context);
-  static std::vector<uint64_t> DeleteStrings(const snapshot::EvictionStep::Tables& tables,
-                                             Context& context);
+  static std::vector<DiskCandidates::Key> ChooseStrings(
+      const snapshot::EvictionStep::Tables& tables, Context& context);
   void NoteYield(uint64_t taken_bytes, uint64_t freed_bytes, Outcome& outcome);
 
   Execution& execution_;

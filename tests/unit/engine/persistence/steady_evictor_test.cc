@@ -201,6 +201,33 @@ TEST_F(SteadyEvictorTest, SmallKeysBelowTheThresholdAreDeletedToo) {
   EXPECT_EQ(Left("page") + Left("stale") + Left("fresh"), kPages + 2 * kKeys - deleted);
 }
 
+// The list shares its table with strings, so only the tier knows that it has any pages.
+TEST_F(SteadyEvictorTest, ALargeCollectionAmongStringsIsDeletedToo) {
+  Open("allkeys-lru");
+  FillStrings("page", kKeys);
+  FillList("unused:0", 30);
+  MakeIdle("unused", 9000, 1);
+  Spill();
+  StepUntil([this](int /*deleted*/, bool /*works*/) { return Run("EXISTS unused:0") == "0"; });
+  EXPECT_GT(Left("page"), 0);
+}
+
+// Nothing else deletes the expired keys here, and the live data is far below its bound.
+TEST_F(SteadyEvictorTest, ExpiredStringsAreFreedAndCostNoLiveKey) {
+  constexpr int kLasting = kKeys / 4;
+  Open("allkeys-lru");
+  FillStrings("job", kLasting);
+  FillStrings("page", kKeys, " PX 1500");
+  Run("SET last value PX 1500");
+  Spill();
+  ASSERT_TRUE(Eventually([this] { return Run("EXISTS last") == "0"; }));
+  SteadyEvictor evictor = NewEvictor();
+  const auto is_freed = [this] { return PieceBytes() < 2 * kLasting * kStringBytes; };
+  for (int steps = 0; steps < 200 && !is_freed(); ++steps) Step(evictor, kRoomBytes);
+  EXPECT_TRUE(is_freed());
+  EXPECT_EQ(CountIntact("job", kLasting), kLasting);
+}
+
 // The keys of one group lie in a single slot. A threshold from any one range would not do.
 TEST_F(SteadyEvictorTest, RowsAreJudgedTogetherWhateverTheirHashTags) {
   constexpr int kMany = 4000;

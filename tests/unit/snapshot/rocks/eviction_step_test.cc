@@ -18,6 +18,7 @@ class EvictionStepTest : public StringTierTest {
  protected:
   using Names = std::vector<std::string>;
   static constexpr uint64_t kEach = 16;  // A table has so many strings.
+  static constexpr UnixMs kNowMs = 1000;
   // A table takes a little more than its strings, but less than another string.
   static constexpr uint64_t kSlackBytes = kUsualBytes * 3 / 4;
 
@@ -41,8 +42,8 @@ class EvictionStepTest : public StringTierTest {
     std::ranges::sort(names);
     return names;
   }
-  void ExpectNextTable(uint64_t table) {
-    EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest()),
+  void ExpectNextTable(uint64_t table, UnixMs now_ms = kNowMs) {
+    EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest(now_ms)),
               NamesBetween(table * kEach, (table + 1) * kEach));
   }
 
@@ -57,7 +58,7 @@ class EvictionStepTest : public StringTierTest {
   // Runs a whole step that deletes these keys, and returns the bytes that it has freed.
   uint64_t Evict(uint64_t first, uint64_t end) {
     EvictionStep step(*tier_);
-    step.TakeOldest();
+    step.TakeOldest(kNowMs);
     EXPECT_TRUE(step.FreeStrings(EraseKeys(first, end), IsNeverHeld));
     return step.Rewrite().value();
   }
@@ -75,7 +76,7 @@ TEST_F(EvictionStepTest, ATierWithoutSeparateStringsHasNothingToTake) {
   EXPECT_EQ(tier_->Layout().string_bytes, 0U);
   EvictionStep step(*tier_);
   EXPECT_FALSE(EvictionStep::IsSeparateString(*tier_, HeaderNamed(NameAt(kEach)).value_id));
-  const EvictionStep::Tables tables = step.TakeOldest();
+  const EvictionStep::Tables tables = step.TakeOldest(kNowMs);
   EXPECT_EQ(tables.bytes, 0U);
   EXPECT_TRUE(tables.keys.empty());
 }
@@ -86,7 +87,7 @@ TEST_F(EvictionStepTest, ItTakesTheOldestTablesAndListsExactlyTheirKeys) {
   LandTables(1, 5);
   EXPECT_NEAR(tier_->Layout().string_bytes, 5 * kEach * kUsualBytes, 5 * kSlackBytes);
   EvictionStep step(*tier_);
-  const EvictionStep::Tables tables = step.TakeOldest();
+  const EvictionStep::Tables tables = step.TakeOldest(kNowMs);
   ASSERT_EQ(NamesIn(tables), NamesBetween(0, 3 * kEach));
   EXPECT_NEAR(tables.bytes, 3 * kEach * kUsualBytes, 3 * kSlackBytes);
   EXPECT_EQ(tables.dead_bytes, 0U);
@@ -107,8 +108,28 @@ TEST_F(EvictionStepTest, ATableThatIsOnlyCleanedKeepsItsPlaceInTheQueue) {
   EraseKeys(0, kEach - 3);
   Sweep();
   ASSERT_TRUE(EvictionStep(*tier_).CleanWithoutDeleting().value());
-  EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest()), NamesBetween(kEach - 3, kEach));
+  EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest(kNowMs)), NamesBetween(kEach - 3, kEach));
   ExpectNextTable(1);
+}
+
+TEST_F(EvictionStepTest, ATableReturnsOnceWhenItsKeysHaveExpired) {
+  constexpr UnixMs kExpiryMs = kNowMs + 500;
+  TakeSingleTables();
+  ASSERT_TRUE(Land(NewStrings(0, kEach), kExpiryMs));
+  LandTables(1, 4);
+  ExpectNextTable(0);
+  ExpectNextTable(1, kExpiryMs - 1);
+  ExpectNextTable(0, kExpiryMs);
+  ExpectNextTable(2, kExpiryMs);
+}
+
+TEST_F(EvictionStepTest, ARewrittenTableStillReturnsWhenItsKeysHaveExpired) {
+  constexpr UnixMs kExpiryMs = kNowMs + 500;
+  TakeSingleTables();
+  ASSERT_TRUE(Land(NewStrings(0, kEach), kExpiryMs));
+  LandTables(1, 3);
+  ASSERT_GT(Evict(0, kEach / 4), 0U);
+  EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest(kExpiryMs)), NamesBetween(kEach / 4, kEach));
 }
 
 TEST_F(EvictionStepTest, LongNamesAreListedWhole) {
@@ -121,9 +142,9 @@ TEST_F(EvictionStepTest, LongNamesAreListedWhole) {
   Names names;
   for (const auto& [name, text] : strings) names.push_back(name);
   ASSERT_TRUE(Land(strings));
-  EXPECT_TRUE(NamesIn(EvictionStep(*tier_).TakeOldest()) == names);
+  EXPECT_TRUE(NamesIn(EvictionStep(*tier_).TakeOldest(kNowMs)) == names);
   ASSERT_TRUE(tier_->Flush());
-  EXPECT_TRUE(NamesIn(EvictionStep(*tier_).TakeOldest()) == names);
+  EXPECT_TRUE(NamesIn(EvictionStep(*tier_).TakeOldest(kNowMs)) == names);
 }
 
 TEST_F(EvictionStepTest, OverwrittenAndErasedStringsCountAsDead) {
@@ -136,7 +157,7 @@ TEST_F(EvictionStepTest, OverwrittenAndErasedStringsCountAsDead) {
     ASSERT_TRUE(Land(Erasures(4, 8)));
     if (is_swept) Sweep();
     EvictionStep step(*tier_);
-    const EvictionStep::Tables tables = step.TakeOldest();
+    const EvictionStep::Tables tables = step.TakeOldest(kNowMs);
     ASSERT_EQ(NamesIn(tables), NamesBetween(8, kEach));
     EXPECT_NEAR(tables.dead_bytes, 8 * kUsualBytes, kSlackBytes);
     ASSERT_TRUE(step.FreeStrings({}, IsNeverHeld));
@@ -158,7 +179,7 @@ TEST_F(EvictionStepTest, AStringThatIsStillNamedOrReferencedIsNotFreed) {
   }
   LandNameOf("copy", headers[0], texts[0]);
   EvictionStep step(*tier_);
-  ASSERT_EQ(step.TakeOldest().keys.size(), 5U);
+  ASSERT_EQ(step.TakeOldest(kNowMs).keys.size(), 5U);
   const std::vector<uint64_t> deleted_ids = EraseKeys(0, 5);
   LandNameOf(NameAt(1), headers[1], texts[1]);
   const auto is_referenced = [&](uint64_t value_id) { return value_id == headers[2].value_id; };
@@ -173,7 +194,7 @@ TEST_F(EvictionStepTest, AStringThatIsStillNamedOrReferencedIsNotFreed) {
 TEST_F(EvictionStepTest, FreeingFailsWhileFrozenAndCanBeRepeated) {
   LandTables(0, 1);
   EvictionStep step(*tier_);
-  ASSERT_EQ(step.TakeOldest().keys.size(), kEach);
+  ASSERT_EQ(step.TakeOldest(kNowMs).keys.size(), kEach);
   const std::vector<uint64_t> deleted_ids = EraseKeys(0, 8);
   tier_->Freeze();
   const Status freed = step.FreeStrings(deleted_ids, IsNeverHeld);
@@ -229,7 +250,7 @@ TEST_F(EvictionStepTest, TheOrderOfWritingSurvivesARestart) {
     TakeSingleTables();
     ExpectNextTable(1);
     ExpectNextTable(2);
-    EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest()), NamesBetween(kEach / 2, kEach));
+    EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest(kNowMs)), NamesBetween(kEach / 2, kEach));
     ExpectNextTable(3);
   }
 }

@@ -189,10 +189,7 @@ PieceTables::List PieceCleaner::TakeOldest(int64_t now_ms) {
   if (!job) return {};
   HF_CHECK(job->count > 0 && job->first + job->count <= all->size());
   const Tables chosen = Tables(*all).subspan(job->first, job->count);
-  for (const PieceTables::Table& table : chosen) {
-    tables_.MoveToEndOfQueue(*table);
-    table->SetExpiry(INT64_MAX);
-  }
+  for (const PieceTables::Table& table : chosen) tables_.MoveToEndOfQueue(*table);
   return {chosen.begin(), chosen.end()};
 }
 

@@ -117,6 +117,7 @@ EvictionStep::Tables EvictionStep::TakeOldest(UnixMs now_ms) {
   if (state.tables.empty()) return {};
   Tables taken;
   for (const PieceTables::Table& table : state.tables) {
+    taken.have_expired = taken.have_expired || table->expiry_ms() <= now_ms;
     taken.bytes += table->bytes();
     taken.dead_bytes += table->bytes() - table->LiveBytes();
   }
@@ -141,9 +142,8 @@ EvictionStep::Tables EvictionStep::TakeOldest(UnixMs now_ms) {
       taken.keys.push_back(*std::move(key));
     }
   }
-  if (const std::optional<UnixMs> expiry_ms = ExpiryOfMost(taken, now_ms)) {
-    for (const PieceTables::Table& table : state.tables) table->SetExpiry(*expiry_ms);
-  }
+  const UnixMs expiry_ms = ExpiryOfMost(taken, now_ms).value_or(INT64_MAX);
+  for (const PieceTables::Table& table : state.tables) table->SetExpiry(expiry_ms);
   return taken;
 }
 

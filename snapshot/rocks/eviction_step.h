@@ -27,8 +27,9 @@ class EvictionStep {
     uint64_t bytes = 0;  // Its string takes so much on disk.
   };
   struct Tables {
-    uint64_t bytes = 0;       // It is 0 if no table has strings.
-    uint64_t dead_bytes = 0;  // No row names these.
+    uint64_t bytes = 0;         // It is 0 if no table has strings.
+    uint64_t dead_bytes = 0;    // No row names these.
+    bool have_expired = false;  // They were taken because most of their keys have expired.
     std::vector<Key> keys = {};
   };
 

@@ -65,7 +65,8 @@ Result<SteadyEvictor::Outcome> SteadyEvictor::Step(const Bounds& bounds, const S
     return outcome;
   }
   Context context{candidates, std::nullopt, bounds.room_bytes, hooks, outcome};
-  if (live_bytes > bounds.least_bytes) context.threshold.emplace(last_sample_->threshold);
+  if (trigger_.Update(live_bytes, bounds.least_bytes))
+    context.threshold.emplace(last_sample_->threshold);
   if (layout.string_bytes == 0 || due_share_of_rows_ > 0) HF_TRY_STATUS(CleanRows(context));
   if (layout.string_bytes == 0) {
     due_share_of_rows_ = 0;
@@ -144,6 +145,7 @@ Status SteadyEvictor::CleanStrings(snapshot::EvictionStep& step, Context& contex
     context.outcome.works = false;
     return {};
   }
+  if (tables.have_expired) trigger_.NoteExpiredTables();
   due_share_of_rows_ += static_cast<double>(tables.bytes) /
                         static_cast<double>(std::max(tier_.Layout().string_bytes, tables.bytes));
   HF_TRY_STATUS(context.hooks.go_on());

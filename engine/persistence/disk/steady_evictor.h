@@ -12,6 +12,7 @@
 
 #include "engine/execution/memory/disk_candidates.h"
 #include "engine/persistence/disk/cache_sample.h"
+#include "engine/persistence/disk/eviction_trigger.h"
 #include "engine/persistence/disk/row_evictor.h"
 #include "holdfast/random.h"
 #include "holdfast/result.h"
@@ -24,7 +25,7 @@ class SteadyEvictor {
   // These are sizes of the live data.
   struct Bounds {
     uint64_t room_bytes = 0;   // The tier may take about so much.
-    uint64_t least_bytes = 0;  // Up to this size, a step deletes no live key.
+    uint64_t least_bytes = 0;  // Steps begin to delete live keys above this size.
     uint64_t most_bytes = 0;   // Above this size, a step does nothing.
   };
   struct Outcome {
@@ -79,6 +80,7 @@ class SteadyEvictor {
   snapshot::LiveTier& tier_;
   SeededRandom random_;
   RowEvictor rows_;
+  EvictionTrigger trigger_;
   // The strings are ahead of the rows by this share of a pass.
   double due_share_of_rows_ = 0;
   std::optional<SampleResult> last_sample_;

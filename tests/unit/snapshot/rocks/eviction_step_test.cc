@@ -129,7 +129,10 @@ TEST_F(EvictionStepTest, ARewrittenTableStillReturnsWhenItsKeysHaveExpired) {
   ASSERT_TRUE(Land(NewStrings(0, kEach), kExpiryMs));
   LandTables(1, 3);
   ASSERT_GT(Evict(0, kEach / 4), 0U);
-  EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest(kExpiryMs)), NamesBetween(kEach / 4, kEach));
+  const EvictionStep::Tables tables = EvictionStep(*tier_).TakeOldest(kExpiryMs);
+  EXPECT_EQ(NamesIn(tables), NamesBetween(kEach / 4, kEach));
+  EXPECT_TRUE(tables.have_expired);
+  EXPECT_FALSE(EvictionStep(*tier_).TakeOldest(kExpiryMs).have_expired);
 }
 
 TEST_F(EvictionStepTest, LongNamesAreListedWhole) {

@@ -41,7 +41,7 @@ std::vector<StoredValueList::Value> ValuesBetween(TierDatabase& database, uint64
 }
 
 // Returns the time at which another step is worthwhile, because half of the tables' present size or
-// nearly all that expires will have expired. Data with a short TTL is thus copied at most once.
+// nearly all that expires will have expired. An earlier step would copy more than it frees.
 std::optional<UnixMs> ExpiryOfMost(const EvictionStep::Tables& tables, UnixMs now_ms) {
   std::vector<std::pair<UnixMs, uint64_t>> expiries;
   uint64_t expiring_bytes = 0;

@@ -237,7 +237,12 @@ bool DiskCandidates::DeleteBatch(std::span<const Key> keys,
       writer_.thread.EndTurn();
       if (!AwaitPermission()) return false;
     }
-    if (!writer_.remover.DropCold(key.space, key.name)) continue;
+    // A key that was chosen for having expired stays if a client has written it again meanwhile.
+    const bool deleted =
+        key.HasExpiredAt(now_ms_)
+            ? writer_.remover.DeleteExpiredIn(key.space, key.name) == ExpiryResult::kDeleted
+            : writer_.remover.DropCold(key.space, key.name);
+    if (!deleted) continue;
     if (key.is_in_row) tier_.NoteDroppedRow(key.bytes);
     if (!note_deleted(key)) return false;
   }

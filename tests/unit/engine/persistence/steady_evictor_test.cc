@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
@@ -226,6 +227,24 @@ TEST_F(SteadyEvictorTest, ExpiredStringsAreFreedAndCostNoLiveKey) {
   for (int steps = 0; steps < 200 && !is_freed(); ++steps) Step(evictor, kRoomBytes);
   EXPECT_TRUE(is_freed());
   EXPECT_EQ(CountIntact("job", kLasting), kLasting);
+}
+
+TEST_F(SteadyEvictorTest, AKeyThatWasWrittenAgainAfterItExpiredStays) {
+  Open("allkeys-lru");
+  FillStrings("page", 2);
+  Spill();
+  DiskCandidates candidates(store_->store().execution());
+  ASSERT_TRUE(candidates.Begin(kRoomBytes));
+  std::vector<DiskCandidates::Key> keys = {{.name = "page:0", .expiry_ms = 1, .worth = 0},
+                                           {.name = "page:1", .worth = 0}};
+  keyspace::Keyspace& keyspace = store_->store().keyspace();
+  keyspace::LockedShards locks(keyspace);
+  locks.LockOne(keyspace.shards().front());
+  for (DiskCandidates::Key& key : keys) key.space = keyspace.space(0);
+  locks.Release();
+  candidates.Delete(keys, [](const DiskCandidates::Key&) { return true; });
+  EXPECT_EQ(Run("EXISTS page:0"), "1");
+  EXPECT_EQ(Run("EXISTS page:1"), "0");
 }
 
 // The keys of one group lie in a single slot. A threshold from any one range would not do.

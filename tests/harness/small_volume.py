@@ -1,11 +1,13 @@
 """A small file system of a test's own, and another program that fills it and makes room."""
 
+import contextlib
 import ctypes
 import errno
 import os
 import shutil
 import subprocess
 import tempfile
+import threading
 
 MEGABYTE = 1 << 20
 AMPLE_BYTES = 2 << 30  # A tmpfs takes memory only for the files that it holds.
@@ -109,6 +111,31 @@ class Volume:
         if keep_files:
             os.rename(self.path + ".kept", self.path)
         self._remove_folder()
+
+
+@contextlib.contextmanager
+def peak_of_files(volume, folder):
+    """Yields a list whose item is the peak size of a store's files, without its reserve.
+
+    A walk through the folders would not see one moment, so it asks the volume."""
+    reserve, peak, ended = os.path.join(folder, "holdfast.reserve"), [0], threading.Event()
+
+    def reserved():
+        with contextlib.suppress(FileNotFoundError):
+            return os.path.getsize(reserve)
+        return 0
+
+    def watch():
+        while not ended.wait(0.005):
+            before, used = reserved(), volume.used_bytes()
+            peak[0] = max(peak[0], used - max(before, reserved()))
+    thread = threading.Thread(target=watch)
+    thread.start()
+    try:
+        yield peak
+    finally:
+        ended.set()
+        thread.join()
 
 
 def allocate(file, offset, size):

@@ -131,13 +131,12 @@ std::string_view WhyModuleIsSkipped(const std::string& path) {
 }
 
 eviction::DiskContents DiskContentsOf(const DiskLimit& limit) {
-  DiskBudget budget = limit.Budgets().configured;
-  if (!budget.drops) return {};
-  commands::LogFigures figures;
-  limit.FillFigures(figures);
-  budget.limit = figures.disk_limit_bytes;
-  return {
-      .limit_bytes = budget.limit, .room_bytes = budget.Room(), .used_bytes = budget.usage.tier};
+  const DiskLedger ledger = limit.Ledger();
+  if (!ledger.drops()) return {};
+  const uint64_t limit_bytes = ledger.ExpectedLimit();
+  return {.limit_bytes = limit_bytes,
+          .room_bytes = ledger.TierCapacity(limit_bytes),
+          .used_bytes = ledger.usage().tier};
 }
 
 }  // namespace

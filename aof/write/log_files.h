@@ -115,6 +115,7 @@ class LogFiles {
   bool failing() const { return failing_.load(std::memory_order_acquire); }
   // The disk is small, or nearly full: whoever writes asks PlaceFor.
   bool Scarce() const { return room_.Scarce(); }
+  void BoundPreallocation(uint64_t bytes) { room_.Bound(bytes); }
   // A record of `bytes`; one that `frees` space may use the reserve.
   Place PlaceFor(uint64_t bytes, bool frees) const;
   // The same for one that is about to be appended: what is there is claimed.

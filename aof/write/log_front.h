@@ -150,6 +150,8 @@ class LogFront {
   // Changes the size of the ring without blocking. The memory of the previous size is freed as
   // soon as its contents are synced, which this starts under any policy.
   virtual void ResizeRing(uint64_t ring_bytes) = 0;
+  // While the volume has plenty of space, a log file preallocates at most about so much.
+  virtual void BoundPreallocation(uint64_t /*bytes*/) {}
   virtual LogStats Stats() const = 0;
 
  protected:

@@ -60,7 +60,8 @@ uint64_t LogRoom::Target(uint64_t ahead) const {
   const uint64_t most = ahead + Growth();
   uint64_t wanted = wanted_.load(std::memory_order_relaxed);
   if (wanted != 0) wanted += 2 * peak_.load(std::memory_order_relaxed);
-  const uint64_t fair = std::min(goal_.load(std::memory_order_relaxed), most / kFreePart);
+  uint64_t fair = std::min(goal_.load(std::memory_order_relaxed), most / kFreePart);
+  if (!Scarce()) fair = std::min(fair, bound_.load(std::memory_order_relaxed));
   const uint64_t floor = std::min(std::max(reserve(), WantedForDeletions()), all);
   return std::max(std::min(std::max({Least(), wanted, fair}), most), floor);
 }

@@ -32,6 +32,10 @@ class LogRoom {
   // The ring may have been resized. Called by the thread that calls Look.
   void SetMostRetained(uint64_t most_retained);
 
+  // The preallocation stays within this size while space is not scarce. No write depends on it
+  // then.
+  void Bound(uint64_t bytes) { bound_.store(bytes, std::memory_order_relaxed); }
+
   // A frame was written: `file_bytes` since the file was opened; the ring retains `retained`; the
   // whole log is `log_bytes` long.
   void NoteWritten(uint64_t file_bytes, uint64_t retained, uint64_t log_bytes);
@@ -86,6 +90,7 @@ class LogRoom {
 
   const uint64_t most_reserve_;
   std::atomic<uint64_t> most_ahead_{0};
+  std::atomic<uint64_t> bound_{UINT64_MAX};
   std::atomic<uint64_t> free_{UINT64_MAX};
   std::atomic<uint64_t> reserve_;
   std::atomic<uint64_t> goal_;

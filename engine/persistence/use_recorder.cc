@@ -125,19 +125,10 @@ void UseRecorder::Save() {
 
 // The new file has to fit beside the old one, and must not take the space that data needs.
 uint64_t UseRecorder::AllowedBytes() const {
-  constexpr uint64_t kPartOfLimit = 16;
   constexpr uint64_t kPartOfFreeSpace = 4;
-  uint64_t bytes = core_.file_system().FreeBytes(core_.config().Text("dir")).value_or(UINT64_MAX) /
-                   kPartOfFreeSpace;
-  const DiskBudgets budgets = disk_.Budgets();
-  for (const DiskBudget& budget : {budgets.configured, budgets.volume}) {
-    if (budget.limit == 0) continue;
-    // A busy cache is always at its limit, and makes room for the record as it does for new keys.
-    const uint64_t room = std::max(budget.limit - std::min(budget.limit, budget.Used()),
-                                   budget.drops ? budget.limit / kPartOfLimit / 2 : 0);
-    bytes = std::min({bytes, budget.limit / kPartOfLimit, room});
-  }
-  return bytes;
+  const uint64_t free_bytes =
+      core_.file_system().FreeBytes(core_.config().Text("dir")).value_or(UINT64_MAX);
+  return std::min(free_bytes / kPartOfFreeSpace, disk_.Ledger().ForUseRecord());
 }
 
 Status UseRecorder::Write(uint64_t& written_bytes) {
@@ -162,8 +153,8 @@ void UseRecorder::NoteFailure(const Error& error) {
   static_cast<void>(files.Unlink(TemporaryPath()));
   const int64_t now_ms = core_.clock().MonotonicMs();
   if (!failing_since_ms_) failing_since_ms_ = now_ms;
-  const DiskBudget budget = disk_.Budgets().Smaller();
-  const bool data_needs_space = !budget.drops && budget.Overfull();
+  const DiskLedger ledger = disk_.Ledger();
+  const bool data_needs_space = !ledger.drops() && ledger.IsOverfull();
   const bool removed = (data_needs_space || now_ms - *failing_since_ms_ >= kLastingMs) &&
                        files.Unlink(directory_.UseRecordPath());
   core_.Report(removed ? LogLevel::kNotice : LogLevel::kVerbose,

@@ -8,7 +8,6 @@
 #include "engine/config/output_limits.h"
 #include "engine/core/core.h"
 #include "engine/persistence/disk/disk_limit.h"
-#include "engine/persistence/disk/volume_budget.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -16,24 +15,6 @@ namespace {
 
 // This much of the stream stays in memory, so that a short delay costs no disk access.
 constexpr uint64_t kUnspilledBytes = uint64_t{4} << 20;
-
-// The margin is for what clients write before the files of the stream have been freed.
-bool FitsWithMargin(uint64_t bytes, uint64_t limit) {
-  constexpr uint64_t kLargestMarginBytes = uint64_t{1} << 30;
-  return bytes <= limit - std::min(limit / 10, kLargestMarginBytes);
-}
-
-// Files of the stream lower the limits that follow from the volume. A cache keeps its keys while
-// its limit is above `max-disk`, or while they take less than three quarters of it.
-bool VolumeSufficesForStore(const VolumeBudget& volume, uint64_t max_disk, bool drops_keys) {
-  // The total includes what the running compactions have written so far.
-  const DiskUsage& usage = volume.usage;
-  const uint64_t needed =
-      std::max(usage.total, usage.tier + usage.outside + usage.compacting) + usage.pending;
-  if (!FitsWithMargin(needed, volume.Limit())) return false;
-  return !drops_keys || FitsWithMargin(needed, volume.CacheLimit() / 4 * 3) ||
-         (max_disk != 0 && FitsWithMargin(max_disk, volume.CacheLimit()));
-}
 
 // The replica's own RDB file may have taken the space. Small files of the stream then stay and stop
 // growing, because another attempt would end in the same way.
@@ -87,7 +68,7 @@ void WaitingStream::ClearSpool() {
 Result<SpoolFile> WaitingStream::CreateFile() const {
   SpoolFile file = HF_TRY(SpoolFile::Create(core_));
   if (core_.config().Integer("repl-spool-limit") == 0 &&
-      disk_.Budgets().volume.usage.free != DiskUsage::kUnlimited)
+      disk_.Ledger().usage().free != DiskUsage::kUnlimited)
     file.RemoveLimit();
   return file;
 }
@@ -144,14 +125,17 @@ Status WaitingStream::Spill(bool yields_space) {
 
 // The store measures its volume too rarely to notice these files in time.
 Status WaitingStream::CheckVolume() const {
-  const DiskBudget budget = disk_.Budgets().volume;
-  VolumeBudget volume{budget.usage};
-  if (volume.usage.free == DiskUsage::kUnlimited) return {};
+  constexpr uint64_t kLargestMarginBytes = uint64_t{1} << 30;
+  DiskLedger::Inputs inputs = disk_.LedgerInputs();
+  if (inputs.usage.free == DiskUsage::kUnlimited) return {};
   const uint64_t free_bytes = HF_TRY(core_.file_system().FreeBytes(core_.config().Text("dir")));
-  const bool has_one_volume = volume.usage.free_for_tier == DiskUsage::kUnlimited;
-  (has_one_volume ? volume.usage.free : volume.usage.free_for_tier) =
+  const bool has_one_volume = inputs.usage.free_for_tier == DiskUsage::kUnlimited;
+  (has_one_volume ? inputs.usage.free : inputs.usage.free_for_tier) =
       std::min(free_bytes, DiskUsage::kUnlimited - 1);
-  if (VolumeSufficesForStore(volume, disk_.Limit(), budget.drops)) return {};
+  const DiskLedger ledger(inputs);
+  // The margin is for what clients write before the files of the stream have been freed.
+  if (ledger.ForOtherFiles() >= std::min(ledger.volume_limit() / 10, kLargestMarginBytes))
+    return {};
   return MakeError(
       ErrorCode::kNoSpace,
       fmt::format("the store needs the {} bytes that are still free on its disk", free_bytes));

@@ -221,7 +221,7 @@ def case_peak(binary, folder):
                 client.pipeline([("SET", n, value[n * 37:n * 37 + 8000])
                                  for n in range(first, first + 200)])
                 taken = field(client, "disk_bytes")
-                expect("%d bytes on disk" % taken, taken <= 1.25 * limit)
+                expect("%d bytes on disk" % taken, taken <= 1.03 * limit)
 
 
 def case_compact(binary, folder):

@@ -11,11 +11,12 @@ import sys
 from harness.cases import cases_in, run_suite
 from harness.checks import expect
 from harness.skips import skip
-from harness.small_volume import MEGABYTE, Skipped, Volume, enter_mount_namespace
+from harness.small_volume import (AMPLE_BYTES, MEGABYTE, Skipped, Volume, enter_mount_namespace,
+                                  peak_of_files)
 from string_store import Store
 
 LIMIT_MEGABYTES = 1024
-VOLUME_MEGABYTES = LIMIT_MEGABYTES * 5 // 4 + 100  # The manual advises this size for that limit.
+VOLUME_MEGABYTES = LIMIT_MEGABYTES * 6 // 5 + 100  # The manual advises this size for that limit.
 VALUE_BYTES = 16_000
 KEYS_OF_VOLUME = VOLUME_MEGABYTES * MEGABYTE // VALUE_BYTES
 KEYS_AT_ONCE = 200
@@ -36,16 +37,16 @@ def write(store, numbers, version=0):
                      for number in numbers[at:at + KEYS_AT_ONCE]})
 
 
-def case_a_cache_fills_most_of_its_volume(options, folder):
-    with Store(options, folder, *MEMORY, "--max-disk-policy", "drop-coldest") as store:
+def case_a_cache_fills_most_of_its_volume(options, volume):
+    with Store(options, volume.path, *MEMORY, "--max-disk-policy", "drop-coldest") as store:
         write(store, range(KEYS_OF_VOLUME * 3 // 2))
         share = store.must("DBSIZE") / KEYS_OF_VOLUME
-        expect("the values take %.0f%% of the volume" % (100 * share), share > 0.65)
+        expect("the values take %.0f%% of the volume" % (100 * share), share > 0.7)
 
 
-def case_the_advised_volume_leaves_a_cache_its_limit(options, folder):
+def case_the_advised_volume_leaves_a_cache_its_limit(options, volume):
     limit = LIMIT_MEGABYTES * MEGABYTE
-    with Store(options, folder, *MEMORY, "--max-disk", limit,
+    with Store(options, volume.path, *MEMORY, "--max-disk", limit,
                "--max-disk-policy", "drop-coldest") as store:
         write(store, range(KEYS_OF_VOLUME))
         expect("keys were evicted", store.field("evicted_keys") > 0)
@@ -53,9 +54,9 @@ def case_the_advised_volume_leaves_a_cache_its_limit(options, folder):
         expect("the limit in effect is %d" % in_effect, in_effect == limit)
 
 
-def case_a_database_of_65_percent_can_be_overwritten(options, folder):
+def case_a_database_of_65_percent_can_be_overwritten(options, volume):
     numbers = list(range(KEYS_OF_VOLUME * 65 // 100))
-    with Store(options, folder, *MEMORY) as store:
+    with Store(options, volume.path, *MEMORY) as store:
         write(store, numbers)
         random.Random(options.seed).shuffle(numbers)
         write(store, numbers, version=1)
@@ -63,6 +64,24 @@ def case_a_database_of_65_percent_can_be_overwritten(options, folder):
         expect("no key is lost", store.must("DBSIZE") == len(numbers))
         store.expect_values("after the overwrites",
                             {key_of(number): value_of(number, 1) for number in numbers[::50]})
+
+
+def case_a_database_stays_within_a_small_limit(options, volume):
+    """Overwrites and deletions both take space before a compaction frees any."""
+    limit = 112 * MEGABYTE
+    keys = [key_of(number) for number in range(limit * 3 // 4 // 540)]
+    source = random.Random(options.seed)
+    volume.resize(AMPLE_BYTES)
+    with Store(options, volume.path, *MEMORY, "--maxmemory", limit // 10,
+               "--max-disk", limit) as store, peak_of_files(volume, store.folder) as peak:
+        for chosen in (keys, source.sample(keys, len(keys) // 2)):
+            for at in range(0, len(chosen), KEYS_AT_ONCE):
+                store.write({key: source.randbytes(500) for key in chosen[at:at + KEYS_AT_ONCE]})
+        deleted = sum(store.must("DEL", *keys[at:at + 1000]) for at in range(0, len(keys), 1000))
+    expect("%d of %d keys were deleted" % (deleted, len(keys)), deleted == len(keys))
+    # The preallocated space ahead of the AOF does not count for max-disk.
+    expect("the files took %.1f%% of max-disk" % (100 * peak[0] / limit),
+           0.85 * limit < peak[0] <= 1.03 * limit + limit / 128)
 
 
 def run_on_a_volume(case, options, _):
@@ -73,7 +92,7 @@ def run_on_a_volume(case, options, _):
         skip("tmpfs", str(reason))
         return
     with contextlib.closing(volume):
-        case(options, volume.path)
+        case(options, volume)
 
 
 def main():

@@ -9,7 +9,6 @@ import contextlib
 import os
 import random
 import sys
-import threading
 import time
 
 from harness.cases import cases_in, option, run_suite
@@ -17,7 +16,7 @@ from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import await_link, catch_up
 from harness.resp import encode, parse
 from harness.skips import skip
-from harness.small_volume import MEGABYTE, Skipped, Volume, enter_mount_namespace
+from harness.small_volume import MEGABYTE, Skipped, Volume, enter_mount_namespace, peak_of_files
 from string_store import DAY_S, Store
 
 LIMIT = 24 * MEGABYTE
@@ -26,7 +25,6 @@ CACHE = ["--max-disk", LIMIT, "--max-disk-policy", "drop-coldest", "--maxmemory"
 VALUE_BYTES = 2000
 KEYS_OF_LIMIT = LIMIT // VALUE_BYTES
 KEYS_AT_ONCE = 100
-PREALLOCATED_BYTES = 8 * MEGABYTE  # max-disk does not cover this space ahead of the AOF.
 STEPS_REPORT = "were deleted in steps"
 
 
@@ -82,31 +80,7 @@ class Stream:
             write(self.store, self.new_keys(), *self.options)
 
 
-@contextlib.contextmanager
-def peak_of_files(volume, store):
-    """A walk through the folders would not see one moment, so it asks the volume."""
-    reserve, peak, ended = os.path.join(store.folder, "holdfast.reserve"), [0], threading.Event()
-
-    def reserved():
-        with contextlib.suppress(FileNotFoundError):
-            return os.path.getsize(reserve)
-        return 0
-
-    def watch():
-        while not ended.wait(0.005):
-            before, status = reserved(), os.statvfs(volume.path)
-            used = (status.f_blocks - status.f_bfree) * status.f_frsize
-            peak[0] = max(peak[0], used - max(before, reserved()))
-    thread = threading.Thread(target=watch)
-    thread.start()
-    try:
-        yield peak
-    finally:
-        ended.set()
-        thread.join()
-
-
-def stay_within_the_bound(options, limit, bound):
+def stay_within_the_bound(options, limit):
     """The bound also has to hold across a kill."""
     try:
         enter_mount_namespace()
@@ -117,12 +91,13 @@ def stay_within_the_bound(options, limit, bound):
     with contextlib.closing(volume), Store(options, volume.path, *CACHE, "--max-disk", limit,
                                            "--maxmemory", limit // 10) as store:
         stream = Stream(store, "EX", DAY_S)
-        with peak_of_files(volume, store) as peak:
+        with peak_of_files(volume, store.folder) as peak:
             stream.write(1.3 * limit / LIMIT)
             store.restart()
             stream.write(0.3 * limit / LIMIT)
-        expect("the files took %.0f%% of max-disk" % (100 * peak[0] / limit),
-               limit * 0.85 < peak[0] <= limit * bound + PREALLOCATED_BYTES)
+        # The preallocated space ahead of the AOF does not count for max-disk.
+        expect("the files took %.1f%% of max-disk" % (100 * peak[0] / limit),
+               limit * 0.85 < peak[0] <= limit * 1.03 + limit / 128)
         expect_only_steps(store)
         expect("the cache stays full", store.must("DBSIZE") * VALUE_BYTES > 0.68 * limit)
         eventually("the idle cache fits its limit", lambda: store.field("disk_bytes") <= limit,
@@ -130,11 +105,11 @@ def stay_within_the_bound(options, limit, bound):
 
 
 def case_files_stay_within_the_bound_of_a_small_limit(options, _):
-    stay_within_the_bound(options, 100 * MEGABYTE, 1.25)
+    stay_within_the_bound(options, 100 * MEGABYTE)
 
 
 def case_files_stay_within_a_large_limit(options, _):
-    stay_within_the_bound(options, 1024 * MEGABYTE, 1.03)
+    stay_within_the_bound(options, 1024 * MEGABYTE)
 
 
 def keep_keys_in_use(options, folder, prefix, *flags):

@@ -1,4 +1,4 @@
-"""Checks that each mutation of tests/cluster/omit_*rules.py still matches its source.
+"""Checks that each mutation of the scripts omit_*rules.py still matches its source.
 
 Only .ci/full runs those scripts, because they compile for minutes. This check reads their tables.
 """
@@ -12,6 +12,7 @@ Change = tuple[str, str, str]  # It has a file, a text, and what replaces that t
 CLUSTER_SCRIPT = "tests/cluster/omit_rules.py"
 BOOTSTRAP_SCRIPT = "tests/cluster/omit_bootstrap_rules.py"
 SHARD_SCRIPT = "tests/cluster/omit_shard_rules.py"
+LEDGER_SCRIPT = "tests/unit/engine/persistence/omit_ledger_rules.py"
 
 
 def check_changes(root: Path, script: str, changes: list[Change]) -> Iterator[str]:
@@ -28,14 +29,15 @@ def check_changes(root: Path, script: str, changes: list[Change]) -> Iterator[st
 
 
 def check(root: Path) -> Iterator[str]:
-    cluster, bootstrap, shard = (
+    cluster, bootstrap, shard, ledger = (
         runpy.run_path(str(root / script))
-        for script in (CLUSTER_SCRIPT, BOOTSTRAP_SCRIPT, SHARD_SCRIPT)
+        for script in (CLUSTER_SCRIPT, BOOTSTRAP_SCRIPT, SHARD_SCRIPT, LEDGER_SCRIPT)
     )
     for rule in cluster["RULES"]:
         yield from check_changes(root, CLUSTER_SCRIPT, rule.changes)
-    for each in bootstrap["MISTAKES"]:
-        yield from check_changes(root, BOOTSTRAP_SCRIPT, [(each.path, each.old, each.new)])
+    for script, names in ((BOOTSTRAP_SCRIPT, bootstrap), (LEDGER_SCRIPT, ledger)):
+        for each in names["MISTAKES"]:
+            yield from check_changes(root, script, [(each.path, each.old, each.new)])
     # This script plants all of its mistakes in one copy, each beside the original expression.
     changes = [
         (f"{shard['RULES']}/{each.source}", each.old, f"({each.new}) : ({each.old})")

@@ -187,7 +187,7 @@ class Mutations(unittest.TestCase):
     def test_every_script_is_read(self):
         """Without the sources, no mutation of any script matches."""
         repository = Path(__file__).resolve().parents[2]
-        scripts = sorted(repository.glob("tests/cluster/omit_*rules.py"))
+        scripts = sorted(repository.glob("tests/**/omit_*rules.py"))
         self.assertTrue(scripts)
         with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder:
             Path(folder, "tests").symlink_to(repository / "tests")

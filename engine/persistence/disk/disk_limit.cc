@@ -12,10 +12,8 @@
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/persistence/directory/data_directory.h"
-#include "engine/persistence/disk/disk_budget.h"
 #include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/disk/disk_reclaim.h"
-#include "engine/persistence/disk/volume_budget.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 
@@ -33,15 +31,15 @@ constexpr uint64_t kUncountedAllowanceBytes = uint64_t{512} << 20;
 constexpr uint64_t kFirstAllowanceBytes = uint64_t{2} << 20;
 
 // In this time even a fast writer adds only a small part of the limit.
-std::chrono::milliseconds WatchPause(const DiskBudgets& budgets) {
+std::chrono::milliseconds WatchPause(const DiskLedger& ledger) {
   constexpr uint64_t kLimitBytesPerMs = uint64_t{4} << 20;
   constexpr uint64_t kShortestMs = 10;
   constexpr uint64_t kLongestMs = 500;
-  if (!budgets.Any()) return std::chrono::milliseconds(kLongestMs);
+  if (!ledger.HasLimit()) return std::chrono::milliseconds(kLongestMs);
   const uint64_t most_ms =
-      budgets.Allowance() < kUncountedAllowanceBytes ? 2 * kShortestMs : kLongestMs;
+      ledger.ForWriters().bytes < kUncountedAllowanceBytes ? 2 * kShortestMs : kLongestMs;
   return std::chrono::milliseconds(
-      std::clamp(budgets.Smaller().limit / kLimitBytesPerMs, kShortestMs, most_ms));
+      std::clamp(ledger.limit() / kLimitBytesPerMs, kShortestMs, most_ms));
 }
 
 }  // namespace
@@ -92,7 +90,7 @@ bool DiskLimit::TierWritesFail() const {
 bool DiskLimit::HasLastingFailure() const {
   constexpr std::chrono::seconds kLongestLackOfRoom{2};
   if (!TierWritesFail()) return false;
-  return !VolumeBudget{meter_->usage()}.Tight() || reclaim_->DiskHasOtherErrors() ||
+  return !meter_->usage().IsTight() || reclaim_->DiskHasOtherErrors() ||
          (failing_since_ && Steady::now() - *failing_since_ >= kLongestLackOfRoom);
 }
 
@@ -101,11 +99,7 @@ void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   figures.disk_bytes = usage.total + usage.history + usage.released;
   figures.history_bytes = usage.history;
   figures.history_earliest_ms = meter_->history().earliest_ms();
-  const uint64_t configured = Limit();
-  uint64_t on_volume = DropsKeys() ? VolumeBudget{usage}.CacheLimit() : VolumeBudget{usage}.Limit();
-  if (usage.free == DiskUsage::kUnlimited) on_volume = 0;
-  const auto [smaller, larger] = std::minmax(configured, on_volume);
-  figures.disk_limit_bytes = smaller != 0 ? smaller : larger;
+  figures.disk_limit_bytes = LedgerOfLimits().ExpectedLimit();
   figures.disk_full = exceeds_max_disk_.load(std::memory_order_relaxed) ||
                       refuses_.load(std::memory_order_relaxed) ||
                       volume_refuses_.load(std::memory_order_relaxed) || usage.lacks_inodes;
@@ -113,43 +107,36 @@ void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   reclaim_->FillFigures(figures);
 }
 
-DiskBudgets DiskLimit::Budgets() const {
-  const MutexLock lock(mutex_);
-  return BudgetsLocked();
+// It takes no lock, and knows only what the limits derive from.
+DiskLedger DiskLimit::LedgerOfLimits() const {
+  return DiskLedger({.max_disk = Limit(), .drops = DropsKeys(), .usage = meter_->usage()});
 }
 
-DiskBudgets DiskLimit::BudgetsLocked() const {
-  const VolumeBudget volume{meter_->usage()};
-  DiskBudget budget{
-      .drops = DropsKeys(),
-      .usage = volume.usage,
-      .outside_after_snapshot = outside_after_snapshots_.front(),
-      .kept = std::min(std::ranges::min(outside_after_snapshots_), volume.usage.outside),
-      .can_reclaim = tier_ != nullptr && reclaim_->works() && !stop_ && !HasLastingFailure(),
-      .can_drop = reclaim_->can_drop(),
-      .has_tier = tier_ != nullptr};
-  DiskBudgets budgets{.configured = budget, .volume = budget};
-  budgets.configured.limit = Limit();
-  budgets.configured.evicts_in_steps = budget.drops && reclaim_->evicts_in_steps();
-  if (tier_ == nullptr) budgets.configured.usage.pending = 0;
-  if (!volume.Tight() || core_.loading()) return budgets;
-  budgets.volume.limit = volume.Limit();
-  budgets.volume.spare = volume.Spare();
-  // A full synchronization fills the volume only for a while.
-  budgets.volume.drops = budget.drops && suspensions_ == 0;
-  DiskBudget& configured = budgets.configured;
-  configured.follows_volume =
-      budgets.volume.drops && (configured.limit == 0 || volume.CacheLimit() < configured.limit);
-  if (configured.follows_volume) configured.limit = volume.CacheLimit();
-  if (tier_ == nullptr)
-    budgets.volume.can_reclaim = reclaim_->works() && !stop_ && volume.RewriteDue();
-  return budgets;
+DiskLedger::Inputs DiskLimit::LedgerInputs() const {
+  const MutexLock lock(mutex_);
+  return InputsLocked();
+}
+
+DiskLedger::Inputs DiskLimit::InputsLocked() const {
+  const DiskUsage usage = meter_->usage();
+  return {.max_disk = Limit(),
+          .drops = DropsKeys(),
+          .usage = usage,
+          .outside_after_snapshot = outside_after_snapshots_.front(),
+          .kept = std::min(std::ranges::min(outside_after_snapshots_), usage.outside),
+          .claimed = reclaim_->claimed_bytes(),
+          .has_tier = tier_ != nullptr,
+          .can_reclaim = reclaim_->works() && !stop_ && !HasLastingFailure(),
+          .can_drop = reclaim_->can_drop(),
+          .evicts_in_steps = reclaim_->evicts_in_steps(),
+          .is_loading = core_.loading(),
+          .is_syncing = suspensions_ > 0};
 }
 
 Result<uint64_t> DiskLimit::CheckRoomBesideStore(uint64_t bytes, std::string_view what) {
   if (!DropsKeys()) return DiskUsage::kUnlimited;
   meter_->Measure();
-  const uint64_t room = VolumeBudget{meter_->usage()}.RoomBesideCache(Limit());
+  const uint64_t room = LedgerOfLimits().ForOtherFiles();
   if (room >= bytes) return room;
   return MakeError(
       ErrorCode::kNoSpace,
@@ -168,68 +155,61 @@ void DiskLimit::Follow() {
   const MutexLock lock(mutex_);
   const Steady::time_point now = Steady::now();
   failing_since_ = TierWritesFail() ? std::optional(failing_since_.value_or(now)) : std::nullopt;
-  const DiskBudgets budgets = BudgetsLocked();
-  const auto admission_by = [this](const DiskBudget& budget) {
-    return budget.limit == 0 || suspensions_ > 0 ? DiskAdmission::kOpen : budget.Admission();
-  };
-  DiskAdmission by_volume = admission_by(budgets.volume);
-  DiskAdmission by_max_disk = admission_by(budgets.configured);
-  if (budgets.configured.follows_volume)
-    by_volume = std::max(by_volume, std::exchange(by_max_disk, DiskAdmission::kOpen));
-  DiskAdmission admission = std::max(by_volume, by_max_disk);
-  const DiskUsage& usage = budgets.volume.usage;
+  const DiskLedger ledger(InputsLocked());
+  const DiskUsage& usage = ledger.usage();
+  auto [admission, granted_bytes] = ledger.ForWriters();
+  if (suspensions_ > 0) admission = DiskAdmission::kOpen;
   if (timeout_.Expired(admission, usage, meter_->finished_jobs(), now))
     admission = DiskAdmission::kRefused;
   const bool refuses = admission == DiskAdmission::kRefused;
-  const bool volume_refuses = refuses && by_volume >= by_max_disk;
-  full_.store(budgets.configured.limit != 0 && usage.total > budgets.configured.limit,
-              std::memory_order_relaxed);
   const uint64_t max_disk = Limit();
-  exceeds_max_disk_.store(max_disk != 0 && usage.total > max_disk, std::memory_order_relaxed);
-  refuses_.store(refuses && by_max_disk >= by_volume, std::memory_order_relaxed);
+  const bool exceeds_max_disk = max_disk != 0 && usage.total > max_disk;
+  const bool volume_refuses = refuses && (ledger.limit() != max_disk || ledger.LacksVolume());
+  const bool max_disk_refuses = refuses && (exceeds_max_disk || !volume_refuses);
+  full_.store(ledger.ExceedsOwnLimit(), std::memory_order_relaxed);
+  exceeds_max_disk_.store(exceeds_max_disk, std::memory_order_relaxed);
+  refuses_.store(max_disk_refuses, std::memory_order_relaxed);
   volume_refuses_.store(volume_refuses, std::memory_order_relaxed);
   WriteVerdict& verdict = core_.write_verdict();
-  verdict.Set(WriteVerdict::kNoRoom, refuses && by_max_disk >= by_volume);
+  verdict.Set(WriteVerdict::kNoRoom, max_disk_refuses);
   verdict.Set(WriteVerdict::kVolumeIsFull, volume_refuses);
-  verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && VolumeBudget{usage}.Exhausted());
-  SetAllowances(budgets, pacer_.Allowance(admission, budgets.Allowance(), usage.admitted, now),
-                refuses);
+  verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && ledger.IsExhausted());
+  SetAllowances(ledger, pacer_.Allowance(admission, granted_bytes, usage.admitted, now), refuses);
   if (tier_ == nullptr) return;
+  if (aof::LogFront* log = core_.log().active()) log->BoundPreallocation(ledger.ForPreallocation());
   tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);
-  const uint64_t room = refuses ? 0 : budgets.volume.ExpectedRoom();
+  const uint64_t room = refuses ? 0 : ledger.ExpectedFreeBytes();
   directory_.reserve().ExpectRoomFor(room);
   verdict.Set(WriteVerdict::kExpectsRoom, room > 0);
 }
 
 // The bound that is set while the store loads holds for its first clients, until the next Look. It
 // is small, because no reserve is made and no space is freed before that.
-void DiskLimit::SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bool refuses) {
-  const VolumeBudget volume{budgets.volume.usage};
+void DiskLimit::SetAllowances(const DiskLedger& ledger, uint64_t allowance, bool refuses) {
   const bool applies = !stop_ && suspensions_ == 0;
   if (core_.loading()) allowance = 0;
   const bool counts =
       applies && !refuses && !core_.loading() && allowance < kUncountedAllowanceBytes;
   const uint64_t for_deletions =
-      std::min(volume.DeletionAllowance(), core_.loading() ? kFirstAllowanceBytes : UINT64_MAX);
-  const bool counts_deletions =
-      applies && volume.Tight() && std::max(allowance, for_deletions) < kUncountedAllowanceBytes;
-  const uint64_t bound = volume.usage.admitted + allowance;
+      std::min(ledger.ForDeletions(), core_.loading() ? kFirstAllowanceBytes : UINT64_MAX);
+  const bool counts_deletions = applies && (ledger.usage().IsTight() || !core_.loading()) &&
+                                std::max(allowance, for_deletions) < kUncountedAllowanceBytes;
+  const uint64_t bound = ledger.usage().admitted + allowance;
   core_.write_verdict().AdmitUpTo(
       counts ? bound : WriteVerdict::kAnyBytes,
-      counts_deletions ? bound + for_deletions : WriteVerdict::kAnyBytes, volume.DeletionBurst(),
+      counts_deletions ? bound + for_deletions : WriteVerdict::kAnyBytes, ledger.DeletionBurst(),
       pacer_.reserved());
 }
 
 void DiskLimit::NoteSnapshot() {
   meter_->Measure();
-  if (!Budgets().Any()) return;
+  if (!Ledger().HasLimit()) return;
   // The next snapshot releases what was logged during this one, except for a new file's header.
   constexpr uint64_t kEmptyLogBytes = 4096;
   const uint64_t outside = meter_->usage().outside;
   const aof::LogFront* log = core_.log().active();
   const uint64_t logged = log != nullptr ? log->Stats().current_bytes : 0;
   uint64_t released = logged - std::min(logged, kEmptyLogBytes);
-  reclaim_->NoteSnapshot();
   if (tier_ == nullptr) return;
   // It also releases the tables that steps have replaced meanwhile. If those counted as kept, a
   // burst of writes would shrink the cache.
@@ -240,7 +220,7 @@ void DiskLimit::NoteSnapshot() {
 }
 
 void DiskLimit::Look() {
-  const bool limited = Budgets().Any();
+  const bool limited = Ledger().HasLimit();
   const int64_t now_ns = core_.clock().MonotonicNs();
   if (!looked_ns_ || now_ns - *looked_ns_ >= (limited ? kLimitedLookNs : kUnlimitedLookNs) ||
       (Limit() != 0 && tier_ == nullptr) || meter_->FreeSpaceHasChanged() ||
@@ -249,8 +229,8 @@ void DiskLimit::Look() {
     looked_ns_ = now_ns;
     meter_->Measure();
   }
-  const DiskBudgets budgets = Budgets();
-  const bool needs_threads = budgets.volume.limit != 0 || (budgets.Any() && tier_ != nullptr);
+  const DiskLedger ledger = Ledger();
+  const bool needs_threads = ledger.IsTight() || (ledger.HasLimit() && tier_ != nullptr);
   is_watched_ = !core_.loading() && needs_threads && StartThreads();
   if (!is_watched_ && !core_.loading() && tier_ != nullptr) tier_->live_tier().SetRangeBytes(0);
   Follow();
@@ -259,9 +239,7 @@ void DiskLimit::Look() {
 
 // The limit of a volume changes all the time, so only the first one and large changes are logged.
 void DiskLimit::AnnounceLimit() {
-  commands::LogFigures figures;
-  FillFigures(figures);
-  const uint64_t limit = figures.disk_limit_bytes;
+  const uint64_t limit = LedgerOfLimits().ExpectedLimit();
   const bool is_max_disk = limit == Limit();
   if (core_.loading() || limit == 0 || limit == announced_limit_) return;
   if (announced_limit_ && !is_max_disk && limit / 2 < *announced_limit_ &&
@@ -330,10 +308,10 @@ Status DiskLimit::Compact() {
 bool DiskLimit::SkipsMeasurement() {
   constexpr int kMostSkipped = 4;
   constexpr uint64_t kPartOfAllowance = 8;
-  const DiskBudgets budgets = Budgets();
-  const uint64_t allowance = budgets.Allowance();
-  const uint64_t used = core_.write_verdict().admitted_bytes() - budgets.configured.usage.admitted;
-  const bool skips = skipped_measurements_ < kMostSkipped && budgets.volume.limit == 0 &&
+  const DiskLedger ledger = Ledger();
+  const uint64_t allowance = ledger.ForWriters().bytes;
+  const uint64_t used = core_.write_verdict().admitted_bytes() - ledger.usage().admitted;
+  const bool skips = skipped_measurements_ < kMostSkipped && !ledger.IsTight() &&
                      tier_ != nullptr && !tier_->HoldsWriters() && !refuses_.load() &&
                      allowance < kUncountedAllowanceBytes && used < allowance / kPartOfAllowance;
   skipped_measurements_ = skips ? skipped_measurements_ + 1 : 0;
@@ -347,17 +325,16 @@ PeriodicThread::Duration DiskLimit::Watch() {
   const bool written = std::exchange(seen_changes_, changes) != changes ||
                        meter_->usage().admitted != core_.write_verdict().admitted_bytes();
   const bool active = written || meter_->lends() || (tier_ != nullptr && tier_->HoldsWriters());
-  if (active && Budgets().Any() && !SkipsMeasurement()) meter_->Measure();
+  if (active && Ledger().HasLimit() && !SkipsMeasurement()) meter_->Measure();
   Follow();
-  const DiskBudgets budgets = Budgets();
-  std::chrono::milliseconds pause = WatchPause(budgets);
+  const DiskLedger ledger = Ledger();
+  std::chrono::milliseconds pause = WatchPause(ledger);
   if (!written) pause = std::max(pause, active ? kWaitingWatchPause : kIdleWatchPause);
   if (tier_ != nullptr) {
     if (tier_->HoldsWriters()) pause = kWaitingWatchPause;
-    HoldDeletions(budgets.volume.limit != 0 && meter_->HasBorrower() &&
-                  VolumeBudget{budgets.volume.usage}.DeletionsMustWait());
+    HoldDeletions(ledger.IsTight() && meter_->HasBorrower() && ledger.DeletionsMustWait());
   }
-  reclaim_->Follow(budgets);
+  reclaim_->Follow(ledger);
   return pause;
 }
 

@@ -1,7 +1,5 @@
 // Keeps the files of a store within `max-disk`, and leaves enough free space on the volume for
-// deletions to succeed (volume_budget.h). Each of the two limits has a DiskBudget. The stricter one
-// decides whether writes are admitted and keys are deleted, and space is freed when either one asks
-// for it.
+// deletions to succeed. It gives its measurements to the DiskLedger, and applies what that decides.
 //
 // It starts two threads when a limit first matters. One measures the disk often, requests
 // snapshots, and makes writers wait while space is being freed. The other runs the TierReclaimer,
@@ -21,7 +19,7 @@
 #include <optional>
 #include <string_view>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/disk/hold_timeout.h"
 #include "engine/persistence/disk/writer_pacer.h"
 #include "engine/support/mutex.h"
@@ -69,8 +67,9 @@ class DiskLimit {
   // Whether the files exceed max-disk, or the limit that a cache takes from its volume.
   bool full() const { return full_.load(std::memory_order_relaxed); }
   void FillFigures(commands::LogFigures& figures) const;
-  // The budgets as of the last measurement.
-  DiskBudgets Budgets() const;
+  // Returns the ledger as of the last measurement.
+  DiskLedger Ledger() const { return DiskLedger(LedgerInputs()); }
+  DiskLedger::Inputs LedgerInputs() const;
   DiskMeter& meter() { return *meter_; }
 
   // Measures the disk, and returns how many bytes other files may take on the store's volume. It is
@@ -94,11 +93,12 @@ class DiskLimit {
   bool TierWritesFail() const;
   bool HasLastingFailure() const HF_REQUIRES(mutex_);
   void CountSuspension(int change);
-  DiskBudgets BudgetsLocked() const HF_REQUIRES(mutex_);
-  void SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bool refuses)
+  DiskLedger::Inputs InputsLocked() const HF_REQUIRES(mutex_);
+  void SetAllowances(const DiskLedger& ledger, uint64_t allowance, bool refuses)
       HF_REQUIRES(mutex_);
   void Announce();
   void AnnounceLimit();
+  DiskLedger LedgerOfLimits() const;
   bool StartThreads();
   PeriodicThread::Duration Watch();
   bool SkipsMeasurement();

@@ -16,6 +16,7 @@
 #include "engine/keyspace/shard_size.h"
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
@@ -146,9 +147,8 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
   const snapshot::LiveTierLayout layout = directory_.tier()->live_tier().Layout();
   usage.tier = layout.bytes;
   usage.unmerged = layout.unmerged_bytes;
-  usage.pieces = layout.piece_bytes;
-  usage.unmerged_pieces = layout.unmerged_piece_bytes;
   usage.large_keys = layout.piece_bytes - layout.string_bytes + layout.long_value_bytes;
+  usage.spilled = layout.spill_bytes;
   usage.newest = layout.newest_bytes;
   usage.compacting = layout.compacting_bytes;
   usage.merge_speed = layout.merge_speed;
@@ -215,17 +215,18 @@ void DiskMeter::Measure() {
   usage.free_before_loan = free_before_loan_.load();
   usage.kept_from_step = kept_from_step_.load();
   if (!core_.loading() && directory_.reserve().is_open()) {
-    const VolumeBudget volume{usage};
+    const ReservePlan plan{usage};
     const ReserveLoan loan = CurrentLoan(usage);
     const bool tier_borrows = loan != ReserveLoan::kNone && SharesVolumeWithTier(usage);
-    directory_.reserve().LendDownTo(tier_borrows ? volume.NeverLent() : aof::ReserveFile::kNoLoan);
-    const uint64_t target = volume.ReserveTarget(loan);
+    directory_.reserve().LendDownTo(tier_borrows ? plan.NeverLent() : aof::ReserveFile::kNoLoan);
+    const uint64_t target = plan.ReserveTarget(loan);
     if (target != directory_.reserve().bytes()) {
       directory_.reserve().Resize(target);
       MeasureVolume(usage);
     }
   }
-  if (directory_.has_tier()) directory_.tier()->BoundLandings(VolumeBudget{usage}.RoomForLanding());
+  if (directory_.has_tier())
+    directory_.tier()->BoundLandings(DiskLedger({.usage = usage}).ForLanding());
   const MutexLock lock(mutex_);
   usage_ = usage;
 }
@@ -242,8 +243,7 @@ bool DiskMeter::FreeSpaceHasChanged() const {
   MeasureVolume(now);
   if (now.lacks_inodes != before.lacks_inodes) return true;
   const auto [less, more] = std::minmax(before.free, now.free);
-  return (VolumeBudget{now}.Tight() || VolumeBudget{before}.Tight()) &&
-         more - less > more / kNoticedPart;
+  return (now.IsTight() || before.IsTight()) && more - less > more / kNoticedPart;
 }
 
 bool DiskMeter::HasBorrower() const {
@@ -261,7 +261,7 @@ bool DiskMeter::AnotherProgramTakesFreedSpace() {
   if (!is_full && !loan_was_taken_) return false;
   if (std::chrono::steady_clock::now() < next_probe_.load()) return true;
   // Repeated probes must not use up the part that no loan would get.
-  if (VolumeBudget{before}.NeverLent() >= before.reserve) return is_full;
+  if (ReservePlan{before}.NeverLent() >= before.reserve) return is_full;
   if (is_full) directory_.reserve().Release(kProbeBytes);
   std::this_thread::sleep_for(kProbeTime);
   Measure();
@@ -283,7 +283,7 @@ void DiskMeter::BeginLoan(Borrower borrower) {
     Measure();
     const bool is_safe = !AnotherProgramTakesFreedSpace();
     if (const DiskUsage before = usage(); is_safe) {
-      occupied_before_loan_.store(VolumeBudget{before}.Occupied());
+      occupied_before_loan_.store(before.Occupied());
       free_before_loan_.store(before.free);
     }
     lends_.store(is_safe);
@@ -299,19 +299,19 @@ bool DiskMeter::LendForStep(uint64_t bytes) {
   constexpr uint64_t kAlmostNothingBytes = uint64_t{64} << 10;
   constexpr std::chrono::milliseconds kLastingTime{250};
   const auto seems_taken = [this] {
-    const VolumeBudget volume{usage()};
-    return volume.usage.free < kAlmostNothingBytes && volume.LoanWasTaken();
+    const ReservePlan plan{usage()};
+    return plan.usage.free < kAlmostNothingBytes && plan.LoanWasTaken();
   };
   const MutexLock lock(loan_mutex_);
-  if (!lends() || !VolumeBudget{usage()}.Tight()) return true;
+  if (!lends() || !usage().IsTight()) return true;
   if (seems_taken()) {
     std::this_thread::sleep_for(kLastingTime);
     Measure();
   }
-  const VolumeBudget volume{usage()};
+  const ReservePlan plan{usage()};
   const bool taken = seems_taken();
   loan_was_taken_ = loan_was_taken_ || taken;
-  const uint64_t kept = taken ? volume.usage.reserve : volume.KeptFromStep(bytes);
+  const uint64_t kept = taken ? plan.usage.reserve : plan.KeptFromStep(bytes);
   if (kept_from_step_.exchange(kept) != kept) Measure();
   return !taken;
 }
@@ -326,18 +326,18 @@ void DiskMeter::EndLoan(Borrower borrower) {
     most_urgent_.store(Borrower::kCompaction);
   }
   if (--loans_ > 0) {
-    if (VolumeBudget{usage()}.Tight()) Measure();
+    if (usage().IsTight()) Measure();
     return;
   }
   lends_.store(false);
   const uint64_t occupied_before = occupied_before_loan_.exchange(0);
-  if (!VolumeBudget{usage()}.Tight()) {
+  if (!usage().IsTight()) {
     const MutexLock measuring(measuring_mutex_);
     return directory_.reserve().LendDownTo(aof::ReserveFile::kNoLoan);
   }
   Measure();
   // The next loan could go the same way.
-  VolumeBudget after{usage()};
+  ReservePlan after{usage()};
   after.usage.occupied_before_loan = occupied_before;
   if (after.LoanWasTaken()) loan_was_taken_ = true;
 }

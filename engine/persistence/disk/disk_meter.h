@@ -1,5 +1,5 @@
 // Measures the files of a store and the volume that they lie on, and keeps the reserve file at the
-// size that the VolumeBudget asks for. A file that several directories share counts once.
+// size that the ReservePlan asks for. A file that several directories share counts once.
 //
 // The DiskLimit owns it. Any thread that holds no lock may call it. Nothing here fails: if the
 // files cannot be measured, their size is estimated from the previous measurement.
@@ -11,10 +11,10 @@
 #include <optional>
 #include <vector>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_usage.h"
 #include "engine/persistence/disk/file_counter.h"
 #include "engine/persistence/disk/history_retention.h"
-#include "engine/persistence/disk/volume_budget.h"
+#include "engine/persistence/disk/reserve_plan.h"
 #include "engine/support/mutex.h"
 
 namespace holdfast {

@@ -13,7 +13,6 @@
 #include "engine/persistence/disk/disk_limit.h"
 #include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/disk/tier_reclaimer.h"
-#include "engine/persistence/disk/volume_budget.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
@@ -23,36 +22,13 @@
 namespace holdfast {
 namespace {
 
-constexpr std::chrono::milliseconds kReclaimPoll{10};
+constexpr std::chrono::milliseconds kClosingPoll{100};
 constexpr std::chrono::seconds kFailedSnapshotPause{5};
 constexpr std::chrono::seconds kShortestRoundPause{1};
 constexpr std::chrono::seconds kLongestRoundPause{60};
 constexpr std::chrono::seconds kFullVolumePause{2};
 constexpr int kMostRepeatedRounds = 3;
 constexpr std::chrono::milliseconds kRepeatedRoundPause{200};
-
-uint64_t RoomForStep(const DiskBudgets& budgets) {
-  const uint64_t on_volume = VolumeBudget{budgets.volume.usage}.RoomForCompaction();
-  if (budgets.configured.limit == 0) return on_volume;
-  return std::min(on_volume, budgets.configured.RoomForCompaction());
-}
-
-// The live data does not fit, or the snapshots that would show whether it does are failing.
-bool IsStuck(const DiskBudget& budget) {
-  return budget.limit != 0 && (budget.Overfull() || !budget.can_reclaim);
-}
-
-bool RefusesWrites(const DiskBudgets& budgets) {
-  const auto refuses = [](const DiskBudget& budget) {
-    return budget.limit != 0 && budget.Admission() == DiskAdmission::kRefused;
-  };
-  return refuses(budgets.configured) || refuses(budgets.volume);
-}
-
-// Only a round can borrow the reserve.
-bool VolumeAllowsSteps(const DiskBudget& volume) {
-  return volume.limit == 0 || (!IsStuck(volume) && volume.Used() <= volume.limit);
-}
 
 SaveOrigin OriginOfReclaim(Core& core) {
   return core.config().Integer("max-disk") > 0 ? SaveOrigin::kDiskLimit : SaveOrigin::kFullDisk;
@@ -83,45 +59,39 @@ void DiskReclaim::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void DiskReclaim::Follow(const DiskBudgets& budgets) {
+void DiskReclaim::Follow(const DiskLedger& ledger) {
+  const Workspace& sizes = ledger.workspace();
   bool compacting = false;
   {
     const MutexLock lock(mutex_);
     compacting = running_.has_value();
-    may_be_due_ = budgets.Any();
+    may_be_due_ = ledger.HasLimit();
     // A round sets the size itself, and needs one even if there is no limit.
     if (tier_ != nullptr && !compacting)
-      tier_->live_tier().SetTableBytes(budgets.Any() ? budgets.Smaller().TableBytes() : 0);
+      tier_->live_tier().SetTableBytes(ledger.HasLimit() ? sizes.TableBytes() : 0);
   }
   if (tier_ != nullptr && has_thread_.load()) {
-    const DiskBudget smaller = budgets.Smaller();
-    needs_small_jobs_ = smaller.NeedsSmallJobs(needs_small_jobs_);
-    tier_->live_tier().SetRangeBytes(needs_small_jobs_ ? smaller.RangeBytes() : 0);
+    needs_small_jobs_ = ledger.NeedsSmallJobs(needs_small_jobs_);
+    tier_->live_tier().SetRangeBytes(needs_small_jobs_ ? sizes.RangeBytes() : 0);
   }
-  if (!budgets.Any()) return;
+  if (!ledger.HasLimit()) return;
   changed_.NotifyAll();
-  if (tier_ == nullptr || !limit_.meter().SnapshotsHelp(budgets.volume.usage)) return;
-  const auto due = [&](const DiskBudget& budget) {
-    if (budget.limit == 0) return false;
-    // Rounds wait for snapshots to work, so a failed one has to be tried again.
-    const bool retries =
-        scheduler_.SnapshotsFail() && (budget.Used() > budget.limit || budget.CompactionDue());
-    return retries || budget.SnapshotDue(compacting || steps_.load());
-  };
-  if (due(budgets.configured) || due(budgets.volume)) RequestSnapshot();
+  if (tier_ == nullptr || !limit_.meter().SnapshotsHelp(ledger.usage())) return;
+  // Rounds wait for snapshots to work, so a failed one has to be tried again.
+  const bool retries = scheduler_.SnapshotsFail() && (ledger.IsOver() || ledger.CompactionDue());
+  if (retries || ledger.SnapshotDue(compacting || steps_.load())) RequestSnapshot();
 }
 
-// Returns false if snapshots fail. One that is already in progress is good enough.
-bool DiskReclaim::RequestSnapshot() {
+// A snapshot that is already in progress is good enough.
+void DiskReclaim::RequestSnapshot() {
   const bool failing = scheduler_.SnapshotsFail();
   {
     const MutexLock lock(mutex_);
     const Steady::time_point now = Steady::now();
-    if (failing && now - snapshot_requested_ < kFailedSnapshotPause) return false;
+    if (failing && now - snapshot_requested_ < kFailedSnapshotPause) return;
     snapshot_requested_ = now;
   }
   static_cast<void>(scheduler_.StartSave(false, OriginOfReclaim(core_)));
-  return !failing;
 }
 
 Status DiskReclaim::Compact() {
@@ -131,7 +101,7 @@ Status DiskReclaim::Compact() {
   while (requests_served_ < request) {
     if (stop_.load() || scheduler_.closing().load())
       return MakeError(ErrorCode::kUnavailable, "ERR the store is closing");
-    changed_.WaitUntil(mutex_, Steady::now() + 10 * kReclaimPoll);
+    changed_.WaitUntil(mutex_, Steady::now() + kClosingPoll);
   }
   if (outcome_of_request_) return {};
   const Error& error = outcome_of_request_.error();
@@ -171,7 +141,7 @@ void DiskReclaim::Loop() {
       requested_ = requests_ > requests_served_;
     }
     Round round = requested_ ? Round::kThorough
-                             : DueRound(limit_.Budgets(), reclaimer ? &*reclaimer : nullptr);
+                             : DueRound(limit_.Ledger(), reclaimer ? &*reclaimer : nullptr);
     if (round == Round::kNone && reclaimer) {
       if (evicts_in_steps()) reclaimer->ForgetLiveBytes();
       if (reclaimer->NeedsUpkeep()) round = Round::kUpkeep;
@@ -187,7 +157,8 @@ void DiskReclaim::Loop() {
     // Other work may have taken the room of a step, and the next round begins with what this one
     // has freed. So COMPACT and the writers wait for it, unless writes are refused already.
     for (int left = kMostRepeatedRounds; reclaimer && lacked_room_ && left > 0; --left) {
-      if (!requested_ && (!works() || RefusesWrites(limit_.Budgets()))) break;
+      const bool refuses = limit_.Ledger().ForWriters().admission == DiskAdmission::kRefused;
+      if (!requested_ && (!works() || refuses)) break;
       PauseAfterLackOfRoom();
       static_cast<void>(Snapshot());
       outcome = RunRound(round, *reclaimer);
@@ -208,8 +179,9 @@ void DiskReclaim::PauseAfterLackOfRoom() {
   for (int left = kMostPauses; left > 0 && !stop_.load(); --left) {
     std::this_thread::sleep_for(kRepeatedRoundPause);
     limit_.meter().Measure();
-    const DiskBudget sizes = limit_.Budgets().Smaller();
-    if (sizes.usage.total <= sizes.usage.tier + sizes.usage.outside + sizes.TableBytes()) return;
+    const DiskLedger ledger = limit_.Ledger();
+    const DiskUsage& usage = ledger.usage();
+    if (usage.total <= usage.tier + usage.outside + ledger.workspace().TableBytes()) return;
   }
 }
 
@@ -221,28 +193,21 @@ bool DiskReclaim::DiskHasOtherErrors() const {
 
 // While the data does not fit, or after a failure, rounds may achieve nothing. Then there is a
 // pause between them, and an unchanged store is not compacted again.
-DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
-                                         const TierReclaimer* reclaimer) {
-  const DiskBudget& configured = budgets.configured;
-  evicts_in_steps_.store(reclaimer != nullptr && configured.limit != 0 &&
-                         VolumeAllowsSteps(budgets.volume) && reclaimer->EvictsInSteps(configured));
-  if (!budgets.Any() || DiskHasOtherErrors()) return Round::kNone;
-  const VolumeBudget volume{budgets.volume.usage};
-  const bool tight = budgets.volume.limit != 0;
+DiskReclaim::Round DiskReclaim::DueRound(const DiskLedger& ledger, const TierReclaimer* reclaimer) {
+  evicts_in_steps_.store(reclaimer != nullptr && reclaimer->EvictsInSteps(ledger));
+  if (!ledger.HasLimit() || DiskHasOtherErrors()) return Round::kNone;
   const Steady::time_point now = Steady::now();
   if (reclaimer == nullptr) {
-    const bool due = tight && volume.RewriteDue() && scheduler_.HasUnsavedChanges();
-    const bool writers_wait = works() && budgets.volume.Used() > budgets.volume.limit;
+    const bool due = ledger.RewriteDue() && scheduler_.HasUnsavedChanges();
+    const bool writers_wait = works() && ledger.LacksVolume();
     return due && (writers_wait || now >= next_attempt_) ? Round::kThorough : Round::kNone;
   }
-  if (evicts_in_steps()) return configured.StepDue() ? Round::kStep : Round::kNone;
-  const Round round = IsStuck(budgets.volume) ? Round::kThorough : Round::kRoutine;
-  const bool promising = (tight && budgets.volume.CompactionDue()) ||
-                         (configured.limit != 0 && configured.CompactionDue()) ||
-                         (can_drop() && reclaimer->LeftTooMuch(budgets.Smaller()));
-  if (promising && configured.can_reclaim) return round;
-  if (!IsStuck(configured) && !IsStuck(budgets.volume)) return Round::kNone;
-  const bool urgent = tight && works() && volume.DeletionsMustWait() && attempted_ &&
+  if (evicts_in_steps()) return ledger.StepDue() ? Round::kStep : Round::kNone;
+  const Round round = ledger.IsStuckOnVolume() ? Round::kThorough : Round::kRoutine;
+  const bool promising = ledger.CompactionDue() || (can_drop() && reclaimer->LeftTooMuch(ledger));
+  if (promising && ledger.can_reclaim()) return round;
+  if (!ledger.IsOverfull() && ledger.can_reclaim()) return Round::kNone;
+  const bool urgent = ledger.IsTight() && works() && ledger.DeletionsMustWait() && attempted_ &&
                       attempted_->changes != core_.statistics().Sum().changes;
   if (now < next_attempt_ && !urgent) return Round::kNone;
   next_attempt_ = now + kShortestRoundPause;
@@ -250,19 +215,19 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
                     .keys = reclaimer->Keys(),
                     .values_freed = tier_->live_tier().ValuesFreed(),
                     .limit = limit_.Limit(),
-                    .drops = configured.drops};
+                    .drops = ledger.drops()};
   // A pause, or keys that were still in memory, may have kept the last round from dropping. A
   // follower never drops keys.
-  const bool may_drop_now = configured.drops && !can_drop() && DiskCandidates::MayExist(core_) &&
+  const bool may_drop_now = ledger.drops() && !can_drop() && DiskCandidates::MayExist(core_) &&
                             (core_.role() == nullptr || core_.role()->TryPermit() != nullptr);
   const bool unchanged = std::exchange(attempted_, state) == state;
-  return unchanged && configured.can_reclaim && !may_drop_now ? Round::kNone : round;
+  return unchanged && ledger.can_reclaim() && !may_drop_now ? Round::kNone : round;
 }
 
 // A collection gives up its removed pages only when it is written, so a thorough round begins with
 // a snapshot. If that finds no room, the compaction may still make some.
 Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
-  const DiskBudget sizes = limit_.Budgets().Smaller();
+  const Workspace sizes = limit_.Ledger().workspace();
   const snapshot::LiveTierFigures figures = tier_->live_tier().Figures();
   {
     const MutexLock lock(mutex_);
@@ -275,10 +240,9 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   const Result<bool> dropped_enough =
       reclaimer.Round({.cleaner = {.range_bytes = sizes.RangeBytes(),
                                    .room = [this](uint64_t wanted) { return PrepareStep(wanted); },
-                                   .after_job = [this] { return AwaitSnapshots(); }},
+                                   .after_job = [this] { return GoOn(); }},
                        .sweeps_hints = thorough,
-                       .allows_steps = VolumeAllowsSteps(limit_.Budgets().volume),
-                       .budget = [this] { return limit_.Budgets().Smaller(); },
+                       .ledger = [this] { return limit_.Ledger(); },
                        .go_on = [this] { return GoOn(); }});
   can_drop_.store(dropped_enough.value_or(can_drop()));
   Status outcome = dropped_enough ? Status() : std::unexpected(dropped_enough.error());
@@ -296,16 +260,14 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
 // the last measurement is older than the previous step.
 void DiskReclaim::RunWithoutLoan(Round round, TierReclaimer& reclaimer) {
   limit_.meter().Measure();
-  const DiskBudgets budgets = limit_.Budgets();
-  const DiskBudget& budget = budgets.configured;
+  const DiskLedger ledger = limit_.Ledger();
   const snapshot::RangeCleaner::Hooks cleaner{
-      .range_bytes = budgets.Smaller().RangeBytes(),
+      .range_bytes = ledger.workspace().RangeBytes(),
       .room = [this](uint64_t wanted) { return MakeRoomWithoutLoan(wanted); }};
   bool ends_pass = false;
-  if (round == Round::kStep && budget.limit != 0 && budget.drops && budget.StepDue()) {
-    ends_pass = reclaimer.Step(budget, cleaner, [&]() -> Status {
-      const DiskBudget now = limit_.Budgets().configured;
-      if (now.limit != 0 && !now.HasRelaxedSince(budget)) return GoOn();
+  if (round == Round::kStep && ledger.HasLimit() && ledger.drops() && ledger.StepDue()) {
+    ends_pass = reclaimer.Step(ledger, cleaner, [&]() -> Status {
+      if (!limit_.Ledger().HasRelaxedSince(ledger)) return GoOn();
       return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
     });
   }
@@ -320,7 +282,7 @@ void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started)
   const Steady::time_point ended = Steady::now();
   // On a full volume, what was deleted during the round must not wait long for the next one.
   const Steady::duration longest =
-      lacked_room_ || IsStuck(limit_.Budgets().volume) ? kFullVolumePause : kLongestRoundPause;
+      lacked_room_ || limit_.Ledger().IsStuckOnVolume() ? kFullVolumePause : kLongestRoundPause;
   next_attempt_ =
       ended + std::clamp<Steady::duration>(4 * (ended - started), kShortestRoundPause, longest);
   if (!GoOn()) return;
@@ -336,7 +298,7 @@ void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started)
 }
 
 Status DiskReclaim::GoOn() const {
-  if (!stop_.load() && (requested_ || limit_.Budgets().Any())) return {};
+  if (!stop_.load() && (requested_ || limit_.Ledger().HasLimit())) return {};
   return MakeError(ErrorCode::kUnavailable, "the store is closing, or max-disk was turned off");
 }
 
@@ -350,16 +312,20 @@ Status DiskReclaim::Snapshot() {
   return MakeError(ErrorCode::kIoError, "a snapshot failed: see the server's log");
 }
 
+// Without the claim, the writers would take the room that the snapshot makes.
+Status DiskReclaim::SnapshotForJob(uint64_t wanted_bytes) {
+  claimed_bytes_.store(wanted_bytes);
+  Status outcome = Snapshot();
+  claimed_bytes_.store(0);
+  return outcome;
+}
+
 // Older checkpoints keep deleted data and replaced tables. On a full volume, snapshots are repeated
 // until `snapshot-keep` has let enough of them go.
 Status DiskReclaim::ReleaseCheckpoints(uint64_t wanted_bytes) {
   for (int64_t older = core_.config().Integer("snapshot-keep") - 1; older > 0; --older) {
     limit_.meter().Measure();
-    const DiskBudget volume = limit_.Budgets().volume;
-    const bool lacks_room = wanted_bytes == 0
-                                ? volume.Used() + volume.spare > volume.limit
-                                : VolumeBudget{volume.usage}.RoomForCompaction() < wanted_bytes;
-    if (volume.limit == 0 || !lacks_room) break;
+    if (!limit_.Ledger().MustReleaseCheckpoints(wanted_bytes)) break;
     HF_TRY_STATUS(Snapshot());
   }
   return {};
@@ -369,33 +335,27 @@ Status DiskReclaim::ReleaseCheckpoints(uint64_t wanted_bytes) {
 Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
   HF_TRY_STATUS(GoOn());
   limit_.meter().Measure();
-  const DiskBudgets budgets = limit_.Budgets();
-  if (RoomForStep(budgets) >= wanted_bytes) return RoomForStep(budgets);
-  const DiskBudget sizes = budgets.Smaller();
+  const DiskLedger ledger = limit_.Ledger();
+  if (ledger.ForJob() >= wanted_bytes) return ledger.ForJob();
   Status released;
-  if (sizes.usage.outside > sizes.kept + sizes.TableBytes()) released = Snapshot();
+  if (ledger.SnapshotFreesSpace()) released = SnapshotForJob(wanted_bytes);
   if (released) released = ReleaseCheckpoints(wanted_bytes);
   if (!released && released.error().code != ErrorCode::kNoSpace)
     return std::unexpected(std::move(released).error());
   limit_.meter().Measure();
-  return RoomForStep(limit_.Budgets());
+  return limit_.Ledger().ForJob();
 }
 
-// The space beyond the limit of the volume belongs to the log and to the rounds.
 Result<uint64_t> DiskReclaim::MakeRoomWithoutLoan(uint64_t wanted_bytes) {
-  const auto room_on_volume = [this] {
-    const DiskBudget volume = limit_.Budgets().volume;
-    const DiskUsage& usage = volume.usage;
-    const uint64_t taken = usage.total + usage.released + usage.pending + usage.compacting;
-    return volume.limit == 0 ? UINT64_MAX : volume.limit - std::min(volume.limit, taken);
-  };
-  const auto room = [&] { return std::min(room_on_volume(), RoomForStep(limit_.Budgets())); };
   HF_TRY_STATUS(GoOn());
   limit_.meter().Measure();
-  const DiskBudget sizes = limit_.Budgets().Smaller();
-  if (room() < wanted_bytes && sizes.usage.outside > sizes.kept + sizes.TableBytes())
-    HF_TRY_STATUS(Snapshot());
-  if (room_on_volume() >= wanted_bytes) return room();
+  DiskLedger ledger = limit_.Ledger();
+  const auto room = [&ledger] { return std::min(ledger.ForJobWithoutLoan(), ledger.ForJob()); };
+  if (room() < wanted_bytes && ledger.SnapshotFreesSpace()) {
+    HF_TRY_STATUS(SnapshotForJob(wanted_bytes));
+    ledger = limit_.Ledger();
+  }
+  if (ledger.ForJobWithoutLoan() >= wanted_bytes) return room();
   return MakeError(ErrorCode::kNoSpace, "the volume is too full");
 }
 
@@ -405,20 +365,6 @@ Result<uint64_t> DiskReclaim::PrepareStep(uint64_t wanted_bytes) {
   const uint64_t room = HF_TRY(MakeRoom(wanted_bytes));
   if (limit_.meter().LendForStep(lacked_room_ ? DiskUsage::kUnlimited : room)) return room;
   return MakeError(ErrorCode::kNoSpace, "another program is filling the disk");
-}
-
-// The last checkpoint links the tables that a compaction replaces, until a snapshot replaces it.
-// Fast writers can make one due again and again. Of two that end, the second began after this call.
-Status DiskReclaim::AwaitSnapshots() {
-  limit_.meter().Measure();
-  for (const uint64_t before = snapshots_.load(); snapshots_.load() < before + 2;
-       std::this_thread::sleep_for(kReclaimPoll)) {
-    HF_TRY_STATUS(GoOn());
-    const DiskBudget budget = limit_.Budgets().configured;
-    if (budget.limit == 0 || !budget.SnapshotDue(true) || scheduler_.DiskWasFull()) break;
-    if (!RequestSnapshot()) return MakeError(ErrorCode::kIoError, "snapshots are failing");
-  }
-  return {};
 }
 
 }  // namespace holdfast

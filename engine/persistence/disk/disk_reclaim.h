@@ -1,5 +1,5 @@
-// Frees disk space when a DiskBudget or COMPACT asks for it. Its thread runs one round at a time. A
-// round borrows the reserve, runs the TierReclaimer, and takes the snapshots that release the log
+// Frees disk space when the DiskLedger or COMPACT asks for it. Its thread runs one round at a time.
+// A round borrows the reserve, runs the TierReclaimer, and takes the snapshots that release the log
 // and the replaced tables. Without a cold tier, a round is a rewrite of the log. Between the
 // rounds, the thread runs the steps of a full cache, and the merges that replace RocksDB's own.
 //
@@ -13,7 +13,7 @@
 #include <optional>
 #include <thread>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
 
@@ -44,8 +44,7 @@ class DiskReclaim {
 
   // Requests a snapshot if one is due, and has the thread check whether a round is. Only one
   // thread calls it.
-  void Follow(const DiskBudgets& budgets) HF_EXCLUDES(mutex_);
-  void NoteSnapshot() { snapshots_.fetch_add(1); }
+  void Follow(const DiskLedger& ledger) HF_EXCLUDES(mutex_);
   // Waits for a round that begins after this call. The caller holds no lock.
   Status Compact() HF_EXCLUDES(mutex_);
 
@@ -53,6 +52,8 @@ class DiskReclaim {
   bool works() const { return works_.load(); }
   bool can_drop() const { return can_drop_.load(); }
   bool evicts_in_steps() const { return evicts_in_steps_.load(); }
+  // The next job is waiting for so much room.
+  uint64_t claimed_bytes() const { return claimed_bytes_.load(); }
   // Whether snapshots or evictions fail for another reason than a lack of space.
   bool DiskHasOtherErrors() const;
   void FillFigures(commands::LogFigures& figures) const HF_EXCLUDES(mutex_);
@@ -85,17 +86,17 @@ class DiskReclaim {
 
   void Loop() HF_EXCLUDES(mutex_);
   void PauseAfterLackOfRoom();
-  Round DueRound(const DiskBudgets& budgets, const TierReclaimer* reclaimer);
+  Round DueRound(const DiskLedger& ledger, const TierReclaimer* reclaimer);
   Status RunRound(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
   void RunWithoutLoan(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
   void NoteOutcome(const Status& outcome, Steady::time_point started);
   Status Snapshot();
+  Status SnapshotForJob(uint64_t wanted_bytes);
   Status ReleaseCheckpoints(uint64_t wanted_bytes);
   Result<uint64_t> MakeRoom(uint64_t wanted_bytes);
   Result<uint64_t> MakeRoomWithoutLoan(uint64_t wanted_bytes);
   Result<uint64_t> PrepareStep(uint64_t wanted_bytes);
-  Status AwaitSnapshots();
-  bool RequestSnapshot() HF_EXCLUDES(mutex_);
+  void RequestSnapshot() HF_EXCLUDES(mutex_);
   Status GoOn() const;
 
   Core& core_;
@@ -109,8 +110,8 @@ class DiskReclaim {
   std::atomic<bool> can_drop_{true};
   std::atomic<bool> has_thread_{false};
   std::atomic<bool> evicts_in_steps_{false};
+  std::atomic<uint64_t> claimed_bytes_{0};
   std::atomic<bool> steps_{false};  // The thread has last found a step or the upkeep due.
-  std::atomic<uint64_t> snapshots_{0};
 
   bool needs_small_jobs_ = true;  // Only Follow uses it. The tier may have been opened so.
 

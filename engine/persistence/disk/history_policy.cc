@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/persistence/disk/volume_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -29,23 +29,9 @@ bool KeepsOnlyGarbage(const MeasuredPeriod& period) {
 
 }  // namespace
 
-// The history is gone before the other files reach the size at which writers wait. On a volume, it
-// also lowers the limit, so it has to be gone before a cache deletes keys.
-uint64_t HistoryAllowance(const DiskUsage& usage, uint64_t max_disk, bool drops) {
-  if (usage.lacks_inodes) return 0;
-  const VolumeBudget volume{usage};
-  uint64_t limit = drops ? volume.CacheLimit() / 4 * 3 : volume.Limit();
-  if (max_disk != 0) limit = std::min(limit, max_disk);
-  limit -= limit / kTenth;
-  const uint64_t needed = usage.total + usage.pending + usage.compacting;
-  const uint64_t unused = limit - std::min(limit, needed);
-  // The operator has set aside the space of `max-disk` for this store.
-  return max_disk != 0 ? unused : std::min(usage.free / kTenth, unused);
-}
-
 uint64_t LongestRetainedLog(const DiskUsage& usage) {
   constexpr uint64_t kLeastAllowanceBytes = uint64_t{8} << 20;
-  const uint64_t allowance = HistoryAllowance(usage, 0, /*drops=*/true);
+  const uint64_t allowance = DiskLedger({.drops = true, .usage = usage}).ForHistory();
   const bool has_room = allowance >= kLeastAllowanceBytes && allowance == usage.free / kTenth;
   return has_room ? allowance / 2 : UINT64_MAX;
 }

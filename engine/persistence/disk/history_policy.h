@@ -8,7 +8,7 @@
 #include <optional>
 #include <span>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_usage.h"
 #include "holdfast/clock.h"
 
 namespace holdfast {
@@ -40,10 +40,6 @@ struct HistoryStep {
   size_t period = 0;
   friend bool operator==(const HistoryStep&, const HistoryStep&) = default;
 };
-
-// Returns how many bytes the history may take. `max_disk` is 0 if there is no such limit, and
-// `drops` says whether the store deletes keys at its limit.
-uint64_t HistoryAllowance(const DiskUsage& usage, uint64_t max_disk, bool drops);
 
 // Returns the length of the log at which a store without `max-disk` should take a snapshot, so that
 // the period fits into the allowance. There is no such length on a volume that is nearly full.

@@ -12,6 +12,7 @@
 #include "engine/core/core.h"
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
@@ -119,9 +120,11 @@ uint64_t HistoryRetention::Allowance(DiskUsage usage, bool has_history) const {
   // The files that are being removed must not cost the rest of the history.
   usage.free = std::min(usage.free + std::exchange(usage.released, 0), DiskUsage::kUnlimited);
   const config::Config& config = core_.config();
-  return HistoryAllowance(
-      usage, static_cast<uint64_t>(config.Integer("max-disk")),
-      config.Enum<config::MaxDiskPolicy>("max-disk-policy") == config::MaxDiskPolicy::kDropColdest);
+  return DiskLedger({.max_disk = static_cast<uint64_t>(config.Integer("max-disk")),
+                     .drops = config.Enum<config::MaxDiskPolicy>("max-disk-policy") ==
+                              config::MaxDiskPolicy::kDropColdest,
+                     .usage = usage})
+      .ForHistory();
 }
 
 Result<HistoryRetention::FileFacts> HistoryRetention::ReadFacts(

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "aof/format/manifest.h"
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_usage.h"
 #include "engine/persistence/disk/history_policy.h"
 #include "engine/persistence/disk/history_remover.h"
 #include "engine/support/mutex.h"

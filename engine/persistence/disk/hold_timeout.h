@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 
 namespace holdfast {
 

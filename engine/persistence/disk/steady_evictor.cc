@@ -127,7 +127,7 @@ double SteadyEvictor::EstimateLiveShare(uint64_t sampled_bytes, uint64_t tier_by
   return std::min(share, *live_share_);
 }
 
-// Listing all rows costs as much if almost none of their keys can be deleted here.
+// Listing the rows is costly, so it is skipped if the sample has found almost no victims there.
 Status SteadyEvictor::CleanRows(Context& context) {
   const RowEvictor::Outcome rows = HF_TRY(
       rows_.Step(context.candidates, last_sample_->lists_rows ? context.threshold : std::nullopt,
@@ -175,12 +175,17 @@ std::vector<DiskCandidates::Key> SteadyEvictor::ChooseStrings(
   for (const snapshot::EvictionStep::Key& stored : tables.keys) {
     DiskCandidates::Key key{stored.space, stored.name, stored.expiry_ms, stored.bytes,
                             stored.value_id};
-    const bool has_expired = key.HasExpiredAt(context.candidates.now_ms());
-    if (!has_expired && !context.threshold) continue;
-    context.candidates.Rank(key);
-    if (has_expired ? !key.worth : !context.threshold->Chooses(key, kWeightOfOldTies)) continue;
-    (has_expired ? dead_bytes : victim_bytes) += stored.bytes;
-    (has_expired ? chosen : victims).push_back(std::move(key));
+    if (key.HasExpiredAt(context.candidates.now_ms())) {
+      context.candidates.Rank(key);
+      if (!key.worth) continue;
+      dead_bytes += stored.bytes;
+      chosen.push_back(std::move(key));
+    } else if (context.threshold) {
+      context.candidates.Rank(key);
+      if (!context.threshold->Chooses(key, kWeightOfOldTies)) continue;
+      victim_bytes += stored.bytes;
+      victims.push_back(std::move(key));
+    }
   }
   // No live key is deleted if that would free too little, or if the dead strings free enough.
   const uint64_t least_bytes = tables.bytes / kLeastFreedPartOfTables;

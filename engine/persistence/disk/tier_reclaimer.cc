@@ -61,35 +61,36 @@ TierReclaimer::Compacted TierReclaimer::EstimateFromBottom(uint64_t keys) const 
 
 // A policy that weighs size keeps the small keys. In a steady state, the keys that arrive are as
 // large as those that were deleted.
-uint64_t TierReclaimer::LiveBytes(uint64_t keys, const DiskBudget& budget) const {
+uint64_t TierReclaimer::LiveBytes(uint64_t keys, const DiskLedger& ledger) const {
   if (!compacted_ || compacted_->keys == 0) return 0;
   const double growth = static_cast<double>(keys) / static_cast<double>(compacted_->keys) - 1;
   const double estimate = static_cast<double>(compacted_->bytes) *
                           (1 + growth * (growth > 0 ? relative_size_of_new_keys_ : 1));
-  return static_cast<uint64_t>(std::min(estimate, static_cast<double>(budget.usage.tier)));
+  return static_cast<uint64_t>(std::min(estimate, static_cast<double>(ledger.usage().tier)));
 }
 
 // After a start, all of the tier may be live, and none of it may be due for a compaction.
-bool TierReclaimer::LeftTooMuch(const DiskBudget& budget) const {
-  const Compacted left = compacted_.value_or(Compacted{.keys = 1, .bytes = budget.usage.tier});
-  return budget.drops && left.keys > 0 &&
-         std::min(left.bytes, budget.usage.tier) > budget.Room() - budget.Room() / 8;
+bool TierReclaimer::LeftTooMuch(const DiskLedger& ledger) const {
+  const Compacted left = compacted_.value_or(Compacted{.keys = 1, .bytes = ledger.usage().tier});
+  return ledger.drops() && left.keys > 0 &&
+         std::min(left.bytes, ledger.usage().tier) >
+             ledger.TierCapacity() - ledger.TierCapacity() / 8;
 }
 
-bool TierReclaimer::EvictsInSteps(const DiskBudget& budget) const {
+bool TierReclaimer::EvictsInSteps(const DiskLedger& ledger) const {
   return steps_work_ &&
-         budget.SuitsSteps(compacted_ && budget.drops ? LiveBytes(Keys(), budget) : 0);
+         ledger.SuitsSteps(compacted_ && ledger.drops() ? LiveBytes(Keys(), ledger) : 0);
 }
 
-bool TierReclaimer::Step(const DiskBudget& budget, const snapshot::RangeCleaner::Hooks& cleaner,
+bool TierReclaimer::Step(const DiskLedger& ledger, const snapshot::RangeCleaner::Hooks& cleaner,
                          const std::function<Status()>& go_on) {
   // The uses are aged about as often as by the rounds.
   constexpr uint64_t kAgingsPerRoom = 7;
   const uint64_t keys = Keys();
   const Result<SteadyEvictor::Outcome> outcome = evictor_.Step(
-      {.room_bytes = budget.Room(),
-       .least_bytes = budget.LeastLiveBytes(),
-       .most_bytes = budget.MostSteppedBytes()},
+      {.room_bytes = ledger.TierCapacity(),
+       .least_bytes = ledger.LeastLiveBytes(),
+       .most_bytes = ledger.MostSteppedBytes()},
       {.cleaner = cleaner, .go_on = go_on, .land_deletions = [&] { return LandDeletions(go_on); }});
   steps_work_ = outcome ? outcome->works : !go_on();
   if (!outcome) return false;
@@ -99,7 +100,7 @@ bool TierReclaimer::Step(const DiskBudget& budget, const snapshot::RangeCleaner:
   }
   stepped_.keys += outcome->deleted_keys;
   stepped_.bytes += outcome->freed_bytes;
-  if (stepped_.bytes < budget.Room() / kAgingsPerRoom) return outcome->ends_pass;
+  if (stepped_.bytes < ledger.TierCapacity() / kAgingsPerRoom) return outcome->ends_pass;
   AgeUses();
   core_.Report(LogLevel::kNotice, fmt::format("max-disk-policy: {} cold keys were deleted in steps",
                                               std::exchange(stepped_, {}).keys));
@@ -121,42 +122,39 @@ Result<bool> TierReclaimer::Round(const Hooks& hooks) {
   const bool enough = HF_TRY(Drop(hooks, step));
   Status swept = LandDeletions(step);
   if (swept || swept.error().code == ErrorCode::kNoSpace)
-    swept = Sweep(hooks.sweeps_hints ? 0 : hooks.budget().limit / kHintsPartOfLimit, step);
+    swept = Sweep(hooks.sweeps_hints ? 0 : hooks.ledger().limit() / kHintsPartOfLimit, step);
   if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
   const uint64_t keys = Keys();
   // A cache that has dropped enough needs no more room than that.
-  const bool tolerates_dead = !hooks.sweeps_hints && enough && hooks.budget().drops;
-  // Such a cache waits for a snapshot only when a step lacks room.
-  snapshot::RangeCleaner::Hooks merging = hooks.cleaner;
-  if (tolerates_dead && hooks.budget().CleansSteadily()) merging.after_job = hooks.go_on;
-  HF_TRY_STATUS(cleaner_.MergeAll(pass, merging, tolerates_dead));
+  const bool tolerates_dead = !hooks.sweeps_hints && enough && hooks.ledger().drops();
+  HF_TRY_STATUS(cleaner_.MergeAll(pass, hooks.cleaner, tolerates_dead));
   HF_TRY_STATUS(std::move(swept));
   compacted_ = {.keys = keys, .bytes = MergedLiveBytes(tier_.live_tier().Layout())};
   // If the steps have underestimated the live data, the next round has to delete keys first.
-  if (hooks.budget().ShareToDrop(compacted_->bytes) == 0) steps_work_ = true;
+  if (hooks.ledger().ShareToDrop(compacted_->bytes) == 0) steps_work_ = true;
   return enough;
 }
 
 // The estimate of the live data follows the deletions at once. Otherwise a round whose compaction
 // fails would have the next one delete the same share again.
 Result<bool> TierReclaimer::Drop(const Hooks& hooks, const std::function<Status()>& step) {
-  const DiskBudget budget = hooks.budget();
-  if (!budget.drops) return true;
+  const DiskLedger ledger = hooks.ledger();
+  if (!ledger.drops()) return true;
   if (!compacted_) {
     // After a start, the values that died before it look alive until they are swept (N10).
     const Status swept = Sweep(UINT64_MAX, step);
     if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
     compacted_ = EstimateFromBottom(Keys());
   }
-  if (hooks.allows_steps && EvictsInSteps(budget)) return true;
+  if (EvictsInSteps(ledger)) return true;
   AgeUses();
-  const uint64_t live_bytes = LiveBytes(Keys(), budget);
-  const double share = budget.ShareToDrop(live_bytes);
+  const uint64_t live_bytes = LiveBytes(Keys(), ledger);
+  const double share = ledger.ShareToDrop(live_bytes);
   if (share == 0) return true;
   uint64_t landed_keys = 0;
   bool is_needless = false;
   ColdDropper dropper(execution_, [&](uint64_t deleted_keys) -> Status {
-    is_needless = hooks.budget().HasRelaxedSince(budget);
+    is_needless = hooks.ledger().HasRelaxedSince(ledger);
     if (is_needless) return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
     if (deleted_keys - landed_keys < kDropsPerLanding) return step();
     landed_keys = deleted_keys;

@@ -15,7 +15,7 @@
 #include <functional>
 #include <optional>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/disk/steady_evictor.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/range_cleaner.h"
@@ -29,10 +29,9 @@ class Execution;
 class TierReclaimer {
  public:
   struct Hooks {
-    snapshot::RangeCleaner::Hooks cleaner;  // Its `after_job` may wait for a snapshot.
+    snapshot::RangeCleaner::Hooks cleaner;
     bool sweeps_hints = false;           // Expiry hints are checked even if they take little space.
-    bool allows_steps = false;           // Steps will follow, if they suit the cache.
-    std::function<DiskBudget()> budget;  // It returns the current budget with the lower limit.
+    std::function<DiskLedger()> ledger;  // It returns the current one.
     std::function<Status()> go_on;       // called often; an error ends the round
   };
 
@@ -40,11 +39,11 @@ class TierReclaimer {
 
   // Returns false if it found fewer cold keys than it had to delete.
   Result<bool> Round(const Hooks& hooks);
-  // Whether steps should make the room for this budget, and rounds should delete nothing.
-  bool EvictsInSteps(const DiskBudget& budget) const;
+  // Whether steps should make the room, and rounds should delete nothing.
+  bool EvictsInSteps(const DiskLedger& ledger) const;
   // Returns true if the step has completed a pass over the rows.
   // After an error that `go_on` has not caused, EvictsInSteps is false.
-  bool Step(const DiskBudget& budget, const snapshot::RangeCleaner::Hooks& cleaner,
+  bool Step(const DiskLedger& ledger, const snapshot::RangeCleaner::Hooks& cleaner,
             const std::function<Status()>& go_on);
   // Call it while no step is due. Nothing would then keep the estimate of the live data current.
   void ForgetLiveBytes() { compacted_.reset(); }
@@ -55,8 +54,8 @@ class TierReclaimer {
   }
   // The keys of all databases, in memory or not.
   uint64_t Keys() const;
-  // The previous round found more live data than the budget's policy keeps.
-  bool LeftTooMuch(const DiskBudget& budget) const;
+  // The previous round found more live data than the policy keeps.
+  bool LeftTooMuch(const DiskLedger& ledger) const;
 
  private:
   struct Compacted {
@@ -64,7 +63,7 @@ class TierReclaimer {
     uint64_t bytes = 0;
   };
   Compacted EstimateFromBottom(uint64_t keys) const;
-  uint64_t LiveBytes(uint64_t keys, const DiskBudget& budget) const;
+  uint64_t LiveBytes(uint64_t keys, const DiskLedger& ledger) const;
   void AgeUses();
   Result<bool> Drop(const Hooks& hooks, const std::function<Status()>& step);
   Status LandDeletions(const std::function<Status()>& step);

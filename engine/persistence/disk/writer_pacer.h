@@ -1,5 +1,5 @@
 // Decides how many bytes slowed writers may write until the next measurement of the disk. They earn
-// a little more than one allowance of the DiskBudget each second, in as many steps as there are
+// a little more than one grant of the DiskLedger each second, in as many steps as there are
 // calls. A command that is larger than a step is admitted whole, and later steps pay for it.
 //
 // The DiskLimit owns it, and calls it under its mutex. It has no clock, and nothing here can fail.
@@ -8,7 +8,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 
 namespace holdfast {
 

@@ -7,8 +7,7 @@
 #include "engine/core/map_keeper.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
-#include "engine/persistence/disk/disk_budget.h"
-#include "engine/persistence/disk/volume_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/tier/cold_tier.h"
@@ -46,11 +45,11 @@ uint64_t RoomBelowReserve(uint64_t limit, uint64_t used) {
 }
 
 uint64_t RoomOfStore(Store& store) {
-  const DiskBudget configured = store.log().disk_guard().limit().Budgets().configured;
-  const DiskUsage& usage = configured.usage;
-  uint64_t room = RoomBelowReserve(VolumeBudget{usage}.Limit(), usage.total);
-  if (configured.limit != 0)
-    room = std::min(room, RoomBelowReserve(configured.Room(), configured.drops ? 0 : usage.tier));
+  const DiskLedger ledger = store.log().disk_guard().limit().Ledger();
+  const DiskUsage& usage = ledger.usage();
+  uint64_t room =
+      std::min(RoomBelowReserve(ledger.volume_limit(), usage.total),
+               RoomBelowReserve(ledger.TierCapacity(), ledger.drops() ? 0 : usage.tier));
   const eviction::MemoryBudget& memory = store.keyspace().budget();
   if (memory.limited() && store.core().eviction_rules().Get().policy.rank == eviction::Rank::kNone)
     room = std::min(room, RoomBelowReserve(memory.limit(), memory.used()));

@@ -10,9 +10,8 @@
 #include "aof/write/log_front.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/disk/disk_meter.h"
-#include "engine/persistence/disk/volume_budget.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/tier/cold_tier.h"
@@ -48,16 +47,12 @@ void ImpairIfStalled(Health& health, const config::Config& config, std::string_v
 // Any entry may be a deletion, so entries get the room that a standalone store gives to those, but
 // never that of the next snapshot or compaction. The store measures its volume often only while
 // that is tight. Otherwise the caller sets the bytes.
-EntryRoom RoomForEntries(Store& store, const DiskBudget& budget) {
+EntryRoom RoomForEntries(Store& store, const DiskLedger& ledger) {
   EntryRoom room{.is_being_made = store.log().disk_guard().limit().meter().lends() &&
                                   !store.log().scheduler().SnapshotsFail()};
-  if (budget.limit != 0) {
-    const VolumeBudget volume{budget.usage};
-    // A running compaction has counted on the space that is free now.
-    const uint64_t halved = volume.RoomForCompaction() / 2;
-    const uint64_t left = halved - std::min(halved, budget.usage.compacting / 4);
-    room.bytes = volume.DeletionsMustWait() ? 0 : std::min(volume.DeletionAllowance(), left);
-    room.index = budget.usage.frames;
+  if (ledger.IsTight()) {
+    room.bytes = ledger.ForEntries();
+    room.index = ledger.usage().frames;
   } else if (const aof::LogFront* log = store.core().log().writer()) {
     room.index = log->Stats().frames;
   }
@@ -191,13 +186,11 @@ void HealthMonitor::CheckSpace(Store& store, Health& health) {
     Impair(health, Impairment::kAtDiskLimit,
            "it takes only deletions: No space left on device; delete keys or free disk space");
   }
-  const DiskBudget volume = limit.Budgets().volume;
-  health.entry_room = RoomForEntries(store, volume);
-  if (volume.limit != 0) {
-    const DiskAdmission admission = volume.Admission();
-    health.data_room = admission >= DiskAdmission::kHeld ? 0 : volume.Allowance();
-    health.disk_is_full =
-        admission == DiskAdmission::kRefused || (health.data_room == 0 && !refusal.empty());
+  const DiskLedger ledger = limit.Ledger();
+  health.entry_room = RoomForEntries(store, ledger);
+  if (ledger.IsTight()) {
+    health.data_room = ledger.ForWritersOnVolume();
+    health.disk_is_full = health.data_room == 0 && !refusal.empty();
   }
   // A snapshot may need more than is free, and a quota does not show in the free space.
   if (store.log().scheduler().DiskWasFull()) health.free_bytes = 0;

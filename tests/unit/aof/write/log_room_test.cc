@@ -41,6 +41,15 @@ TEST(LogRoomTest, AnIdleLogTakesKilobytes) {
   EXPECT_LE(FillFrom(room, 0), 128 * kKilobyte);
 }
 
+TEST(LogRoomTest, ABoundAppliesOnlyWhileNoWriteDependsOnTheZeros) {
+  LogRoom room(kRing, kReserve);
+  room.Bound(2 * kMegabyte);
+  room.NoteWritten(16 * kMegabyte, 0, 16 * kMegabyte);
+  EXPECT_EQ(FillFrom(room, 0), 2 * kMegabyte);
+  room.Look(500 * kMegabyte);
+  EXPECT_EQ(FillFrom(room, 0), 17 * kMegabyte);
+}
+
 TEST(LogRoomTest, ABusyOneIsFilledAheadUpToTheRingsBound) {
   LogRoom room(kRing, kReserve);
   uint64_t before = 0;

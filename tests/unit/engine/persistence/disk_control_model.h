@@ -1,6 +1,6 @@
-// A discrete-time model of a store with `max-disk` on a large volume. The real DiskBudget,
-// WriterPacer and HoldTimeout make the decisions. The functions that ask them have the names of
-// those in DiskLimit, DiskReclaim and TierReclaimer, and have to follow changes to these.
+// A discrete-time model of a store with `max-disk` or a small volume. The real DiskLedger,
+// ReservePlan, WriterPacer and HoldTimeout make the decisions. The functions that ask them have the
+// names of those in DiskLimit, DiskReclaim and TierReclaimer, and have to follow changes to these.
 //
 // The caller plays the reclaiming thread, and everything else advances while that thread waits.
 // Data is a fluid, all keys have one size, and one checkpoint is kept. RocksDB's own
@@ -15,7 +15,7 @@
 #include <functional>
 #include <utility>
 
-#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/disk/hold_timeout.h"
 #include "engine/persistence/disk/writer_pacer.h"
 
@@ -27,12 +27,16 @@ class DiskControlModel {
 
   // Sizes are in bytes, and speeds are in bytes per tick. `each_tick` may change the load.
   struct Settings {
-    double limit = 0;
+    double limit = 0;   // This is `max-disk`, or 0.
+    double volume = 0;  // This much of it is not taken by other programs.
     double offered = 0;
+    double deleted = 0;     // Clients want to delete so much.
     double overwrites = 0;  // This share of the writes replaces data.
     bool drops = false;
-    double strings = 0;  // This share of the data is in separate strings.
-    double memory = 0;   // Dirty data beyond this is spilled.
+    bool keeps_history = false;
+    double wanted_dump = 0;  // An RDB file grows to this size, if it may.
+    double strings = 0;      // This share of the data is in separate strings.
+    double memory = 0;       // Dirty data beyond this is spilled.
     double command = 0;
     double landing_speed = 0;
     double compaction_speed = 0;
@@ -40,7 +44,10 @@ class DiskControlModel {
   };
   struct Observed {
     int64_t now_ms = 0;
-    double files = 0;  // This is their peak within the tick.
+    double files = 0;  // This is their peak within the tick, with the history.
+    double history = 0;
+    double dump = 0;
+    double free = 0;  // It is negative if a write has found no space.
     double live = 0;
     double admitted = 0;
     double live_before_deletion = 0;  // It is 0 unless a deletion has begun in this tick.
@@ -53,16 +60,20 @@ class DiskControlModel {
   DiskControlModel(Settings& settings, std::function<void()> each_tick)
       : settings_(settings), each_tick_(std::move(each_tick)) {}
 
+  void Open() { Measure(); }
+
   const Observed& observed() const { return seen_; }
 
-  DiskBudget Budget() const {
-    return {.limit = Whole(settings_.limit),
+  DiskLedger::Inputs Inputs() const {
+    return {.max_disk = Whole(settings_.limit),
             .drops = settings_.drops,
             .usage = usage_,
             .outside_after_snapshot = outside_after_snapshots_.front(),
             .kept = std::min(std::ranges::min(outside_after_snapshots_), usage_.outside),
+            .claimed = Whole(claimed_),
             .evicts_in_steps = in_steps_};
   }
+  DiskLedger Ledger() const { return DiskLedger(Inputs()); }
 
   void SetLimit(double limit) {
     settings_.limit = limit;
@@ -72,11 +83,12 @@ class DiskControlModel {
   // This is one iteration of DiskReclaim::Loop. It takes at least one tick.
   void Loop() {
     Tick();
-    in_steps_ = EvictsInSteps(Budget());
-    const DiskBudget budget = Budget();
-    stepping_ = in_steps_ && budget.StepDue();
+    in_steps_ = EvictsInSteps(Ledger());
+    const DiskLedger ledger = Ledger();
+    if (!ledger.HasLimit()) return;
+    stepping_ = in_steps_ && ledger.StepDue();
     if (stepping_) RunStep();
-    if (!in_steps_ && RoundDue(budget)) RunRound();
+    if (!in_steps_ && RoundDue(ledger)) RunRound();
     KeepUp();
   }
 
@@ -95,18 +107,26 @@ class DiskControlModel {
   double Live() const { return rows_.live + strings_.live; }
   double Keys() const { return Live() + unlanded_keys_; }
   double Files() const { return Tier() + spilled_ + output_ + log_ + replaced_; }
+  double Free() const { return settings_.volume - Files() - reserve_ - seen_.history - seen_.dump; }
+  double Table() const { return static_cast<double>(Ledger().workspace().TableBytes()); }
   double SpillFile() const {
-    return std::min(std::max(settings_.memory, 8e6),
-                    2 * static_cast<double>(Budget().TableBytes()));
+    return std::min({std::max(settings_.memory, 8e6), 2 * Table(), std::max(Free(), 16e6) / 16});
   }
 
   void Tick() {
     seen_.now_ms += kTickMs;
     seen_.files = 0;
     Write();
+    const bool has_deleted = Delete();
+    WriteDump();
     Save();
     if (seen_.now_ms >= next_watch_ms_) Watch();
-    seen_.files = std::max(seen_.files, Files());
+    seen_.files = std::max(seen_.files, Files() + seen_.history);
+    // Only snapshots, rounds and deletions may borrow the reserve. The log waits for the room that
+    // they have taken, which the model treats as a short extension of the loan.
+    if (saving_ != Saving::kNo || in_round_ || has_deleted) loan_ends_ms_ = seen_.now_ms + 100;
+    if (seen_.now_ms <= loan_ends_ms_) reserve_ = std::clamp(reserve_ + Free(), 0.0, reserve_);
+    seen_.free = Free();
     seen_.live = Keys();
     each_tick_();
     seen_.live_before_deletion = 0;
@@ -130,6 +150,38 @@ class DiskControlModel {
     if (spilled_ >= SpillFile() || seen_.now_ms - last_write_ms_ >= 1000) Land();
   }
 
+  // A deletion is logged, and its tombstone takes as much again.
+  bool Delete() {
+    constexpr double kLoggedShare = 0.1;
+    const double logged = std::min({kLoggedShare * std::min(settings_.deleted, Live()),
+                                    deletion_bound_ - seen_.admitted, deletion_burst_});
+    if (logged < 1 || holds_deletions_) return false;
+    seen_.admitted += logged;
+    deletion_burst_ -= logged;
+    log_ += logged;
+    rows_.bytes += logged;
+    rows_.unmerged += logged;
+    newest_ += logged;
+    settings_.deleted -= logged / kLoggedShare;
+    Kill(logged / kLoggedShare);
+    last_write_ms_ = seen_.now_ms;
+    return true;
+  }
+
+  // This is FileBesideStore. A file that is refused is removed.
+  void WriteDump() {
+    const double bytes = std::min(settings_.wanted_dump - seen_.dump, settings_.landing_speed);
+    if (bytes > dump_grant_) {
+      Measure();
+      const auto room = static_cast<double>(Ledger().ForOtherFiles());
+      dump_grant_ = std::max(room / 2, bytes);
+      if (room < bytes) settings_.wanted_dump = dump_grant_ = 0;
+    }
+    dump_grant_ -= std::max(bytes, 0.0);
+    seen_.dump = std::min(seen_.dump + std::max(bytes, 0.0), settings_.wanted_dump);
+    if (seen_.dump == 0) dump_grant_ = 0;
+  }
+
   void Kill(double bytes) {
     if (bytes <= 0) return;
     const double share = bytes / Live();
@@ -146,7 +198,7 @@ class DiskControlModel {
 
   // For a moment, the spill log and the table that is made of it both exist.
   void Land() {
-    seen_.files = std::max(seen_.files, Files() + std::min(spilled_, SpillFile()));
+    seen_.files = std::max(seen_.files, Files() + seen_.history + std::min(spilled_, SpillFile()));
     for (Tables* tables : {&rows_, &strings_}) {
       const double share = tables == &strings_ ? settings_.strings : 1 - settings_.strings;
       tables->bytes += spilled_ * share;
@@ -177,6 +229,7 @@ class DiskControlModel {
     saving_ = Saving::kNo;
     for (Tables* tables : {&rows_, &strings_}) tables->linked = std::exchange(tables->linking, 0);
     log_ -= saved_log_;
+    if (settings_.keeps_history) seen_.history += saved_log_;
     replaced_ = std::exchange(replaced_since_linking_, 0);
     ++seen_.snapshots;
     if (!in_round_) ++jobs_;
@@ -193,70 +246,95 @@ class DiskControlModel {
     usage_ = {.total = Whole(Files()),
               .tier = Whole(rows_.bytes + spilled_) + pieces,
               .unmerged = Whole(std::min(rows_.unmerged, rows_.bytes) + spilled_) + unmerged_pieces,
-              .pieces = pieces,
-              .unmerged_pieces = unmerged_pieces,
               .newest = Whole(newest_),
               .outside = Whole(log_ + replaced_),
               .pending = Whole(dirty_),
+              .spilled = Whole(spilled_),
               .compacting = Whole(compacting_),
               .merge_speed = Whole(settings_.compaction_speed * 1000 / kTickMs),
-              .admitted = Whole(seen_.admitted)};
+              .admitted = Whole(seen_.admitted),
+              .free = Whole(Free()),
+              .reserve = Whole(reserve_)};
+    seen_.history = std::min(seen_.history, static_cast<double>(Ledger().ForHistory()));
+    usage_.history = Whole(seen_.history);
+    usage_.free = Whole(Free());
+    if (!in_round_ && saving_ == Saving::kNo) {
+      const auto target =
+          static_cast<double>(ReservePlan{usage_}.ReserveTarget(ReserveLoan::kNone));
+      reserve_ = std::min(target, reserve_ + std::max(Free(), 0.0));
+    }
+    usage_.reserve = Whole(reserve_);
+    usage_.free = Whole(Free());
   }
 
   void Watch() {
     const bool skips = skipped_ < 4 && seen_.admission == DiskAdmission::kOpen &&
-                       Whole(seen_.admitted) - usage_.admitted < Budget().Allowance() / 8;
+                       !usage_.IsTight() &&
+                       Whole(seen_.admitted) - usage_.admitted < Ledger().ForWriters().bytes / 8;
     skipped_ = skips ? skipped_ + 1 : 0;
     if (!skips) Measure();
-    const DiskBudget budget = Budget();
+    const DiskLedger ledger = Ledger();
     const WriterPacer::Time now{std::chrono::milliseconds(seen_.now_ms)};
-    seen_.admission = budget.Admission();
+    const DiskLedger::WriteGrant grant = ledger.ForWriters();
+    seen_.admission = grant.admission;
     if (timeout_.Expired(seen_.admission, usage_, jobs_, now))
       seen_.admission = DiskAdmission::kRefused;
     bound_ =
-        static_cast<double>(usage_.admitted + pacer_.Allowance(seen_.admission, budget.Allowance(),
-                                                               usage_.admitted, now));
-    if (budget.SnapshotDue(in_round_ || stepping_)) StartSave();
+        static_cast<double>(usage_.admitted) +
+        static_cast<double>(pacer_.Allowance(seen_.admission, grant.bytes, usage_.admitted, now));
+    deletion_bound_ = bound_ + static_cast<double>(ledger.ForDeletions());
+    deletion_burst_ = static_cast<double>(ledger.DeletionBurst());
+    holds_deletions_ = (in_round_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();
+    if (ledger.SnapshotDue(in_round_ || stepping_)) StartSave();
     const int64_t open_ms = last_write_ms_ == seen_.now_ms ? 20 : 100;
     next_watch_ms_ = seen_.now_ms + (seen_.admission == DiskAdmission::kOpen ? open_ms : 40);
   }
 
   uint64_t LiveBytes() const { return std::min(Whole(Keys() * bytes_per_key_), usage_.tier); }
 
-  bool EvictsInSteps(const DiskBudget& budget) const { return budget.SuitsSteps(LiveBytes()); }
+  bool EvictsInSteps(const DiskLedger& ledger) const {
+    return steps_work_ && ledger.SuitsSteps(LiveBytes());
+  }
 
-  bool RoundDue(const DiskBudget& budget) {
-    const bool left_too_much = budget.drops && std::min(Whole(compacted_), usage_.tier) >
-                                                   budget.Room() - budget.Room() / 8;
-    if (budget.CompactionDue() || left_too_much) return true;
-    if (!budget.Overfull() || seen_.now_ms < next_attempt_ms_) return false;
+  bool RoundDue(const DiskLedger& ledger) {
+    const bool left_too_much =
+        ledger.drops() && std::min(Whole(compacted_), usage_.tier) >
+                              ledger.TierCapacity() - ledger.TierCapacity() / 8;
+    if (ledger.CompactionDue() || left_too_much) return true;
+    if (!ledger.IsOverfull() || seen_.now_ms < next_attempt_ms_) return false;
     next_attempt_ms_ = seen_.now_ms + 1000;
-    const std::pair state(seen_.admitted, budget.limit);
+    const std::pair state(seen_.admitted, Whole(settings_.limit));
     return std::exchange(attempted_, state) != state;
   }
 
-  double MakeRoom(double wanted) {
-    Measure();
-    const DiskBudget budget = Budget();
-    if (budget.RoomForCompaction() < Whole(wanted) &&
-        usage_.outside > budget.kept + budget.TableBytes()) {
-      while (saving_ != Saving::kNo) Tick();
-      StartSave();
-      for (const uint64_t before = seen_.snapshots; seen_.snapshots == before;) Tick();
-    }
-    return static_cast<double>(Budget().RoomForCompaction());
+  void Snapshot() {
+    while (saving_ != Saving::kNo) Tick();
+    StartSave();
+    for (const uint64_t before = seen_.snapshots; seen_.snapshots == before;) Tick();
   }
 
-  void AwaitSnapshots() {
+  uint64_t RoomForJob() const {
+    return std::min(Ledger().ForJob(), in_round_ ? UINT64_MAX : Ledger().ForJobWithoutLoan());
+  }
+
+  // Returns 0 if the job must not run.
+  double MakeRoom(double wanted) {
     Measure();
-    for (const uint64_t before = seen_.snapshots;
-         seen_.snapshots < before + 2 && Budget().SnapshotDue(true); Tick())
-      StartSave();
+    if (RoomForJob() < Whole(wanted) && Ledger().SnapshotFreesSpace()) {
+      claimed_ = wanted;
+      Snapshot();
+      claimed_ = 0;
+    }
+    if (!in_round_ && Ledger().ForJobWithoutLoan() < Whole(wanted)) {
+      steps_work_ = steps_work_ && !stepping_;
+      return 0;
+    }
+    return static_cast<double>(RoomForJob() + 1);
   }
 
   // The inputs are assumed to be linked by a checkpoint for as long as any table is.
   void Rewrite(Tables& tables, double input, double output) {
-    compacting_ = &tables == &rows_ ? input : 0;  // The meter knows only RocksDB's jobs.
+    compacting_ = &tables == &rows_ ? input : output;
     for (; output_ < output; Tick())
       output_ = std::min(output_ + settings_.compaction_speed, output);
     compacting_ = output_ = 0;
@@ -273,9 +351,10 @@ class DiskControlModel {
   // The oldest tables have twice the average share of dead strings. The job deletes `victims` of
   // the live ones, and the rows of their keys die as well.
   void CleanOldest(double victims) {
+    if (strings_.live < 1) return Rewrite(strings_, strings_.bytes, 0);
     const double dead = strings_.bytes - strings_.live;
     const double dead_share = std::min(2 * dead / strings_.bytes, 0.9);
-    const double table = static_cast<double>(Budget().TableBytes());
+    const double table = Table();
     const double input =
         std::min(std::min(table, strings_.live) / (1 - dead_share), strings_.bytes);
     const double freed = std::min(dead, input * dead_share);
@@ -288,23 +367,27 @@ class DiskControlModel {
     Rewrite(strings_, input, input - freed - deleted);
   }
 
-  double Range() const { return static_cast<double>(Budget().RangeBytes()); }
+  double Range() const { return static_cast<double>(Ledger().workspace().RangeBytes()); }
 
   // The new tables are divided among the ranges, and then merged once more within these.
   void Drain() {
     for (double left = newest_; left >= 1;) {
-      const double bytes = std::min(
-          {left, 2 * Range(), std::max(MakeRoom(std::min(left, 2 * Range())), Range() / 2)});
+      const double room = MakeRoom(std::min(left, 2 * Range()));
+      if (room == 0) return;
+      const double bytes = std::min({left, 2 * Range(), std::max(room, Range() / 2)});
       Rewrite(rows_, bytes, bytes);
       newest_ -= bytes;
       left -= bytes;
-      MakeRoom(bytes);
-      Rewrite(rows_, bytes, bytes);
+      for (double pushed = 0; pushed < bytes; pushed += Range() / 2) {
+        const double part = std::min(bytes - pushed, Range() / 2);
+        if (MakeRoom(part) == 0) return;
+        Rewrite(rows_, part, part);
+      }
     }
   }
 
   void KeepUp() {
-    if (newest_ > Range() && Budget().NeedsSmallJobs(false)) Drain();
+    if (newest_ > Range() && Ledger().NeedsSmallJobs(false)) Drain();
   }
 
   // The next ranges have twice the average share of dead rows. Listing their keys is twice as fast
@@ -321,7 +404,7 @@ class DiskControlModel {
     Land();
     Drain();
     for (int range = 0; range < 2; ++range) {
-      MakeRoom(input / 2);
+      if (MakeRoom(input / 2) == 0) return;
       rows_.unmerged -= rows_.unmerged * std::min(input / rows_.bytes, 1.0);
       Rewrite(rows_, input / 2, (input - freed - deleted) / 2);
     }
@@ -331,20 +414,20 @@ class DiskControlModel {
   // a pass, when the keys of about half of them are gone.
   void RunStep() {
     Measure();
-    if (!Budget().StepDue()) return;
+    if (!Ledger().StepDue()) return;
     ++seen_.steps;
     bytes_per_key_ = 1;
     compacted_ = Keys();
-    if (LiveBytes() > Budget().MostSteppedBytes()) return;
-    const auto deletes = [this] { return LiveBytes() > Budget().LeastLiveBytes(); };
+    if (LiveBytes() > Ledger().MostSteppedBytes()) return;
+    const auto deletes = [this] { return LiveBytes() > Ledger().LeastLiveBytes(); };
     if (settings_.strings == 0) return CleanRows(deletes() ? 0.45 : 0);
     if (rows_.bytes > 1.5 * rows_.live) CleanRows(0);
     CleanOldest(deletes() && strings_.live >= 0.875 * strings_.bytes ? 0.5 : 0);
   }
 
   void Drop() {
-    const DiskBudget budget = Budget();
-    const double share = EvictsInSteps(budget) ? 0 : budget.ShareToDrop(LiveBytes());
+    const DiskLedger ledger = Ledger();
+    const double share = EvictsInSteps(ledger) ? 0 : ledger.ShareToDrop(LiveBytes());
     if (share == 0) return;
     seen_.live_before_deletion = Keys();
     Land();
@@ -357,7 +440,7 @@ class DiskControlModel {
     }
   }
 
-  void CompactRows(bool awaits_snapshots) {
+  void CompactRows() {
     Drain();
     const double input = rows_.bytes - newest_;
     const double freed = std::min(rows_.bytes - rows_.live, input);
@@ -367,43 +450,45 @@ class DiskControlModel {
       MakeRoom(input / ranges);
       Rewrite(rows_, input / ranges, (input - freed) / ranges);
       rows_.unmerged -= unmerged / ranges;
-      if (awaits_snapshots) AwaitSnapshots();
       KeepUp();
     }
   }
 
   void RunRound() {
     const int64_t started_ms = seen_.now_ms;
+    const bool is_thorough = Ledger().IsStuckOnVolume();
     in_round_ = true;
+    if (is_thorough && log_ > 0) Snapshot();
     Drop();
     Land();
     const double keys = Keys();
     const double strings = strings_.bytes;
     const double landed = seen_.admitted - dirty_;
-    const bool rewrites_little = Budget().CleansSteadily();
     double excess = strings - strings_.live - (settings_.drops ? 0.125 : 0.015) * strings;
-    CompactRows(!rewrites_little);
+    CompactRows();
     while (excess >= 1) {
       const double dead = strings_.bytes - strings_.live;
-      excess -= static_cast<double>(Budget().TableBytes()) * 2 * dead / strings_.bytes;
+      if (dead < 1) break;
+      excess -= Table() * 2 * dead / strings_.bytes;
       CleanOldest(0);
-      if (!rewrites_little) AwaitSnapshots();
-      MakeRoom(static_cast<double>(Budget().TableBytes()));
+      MakeRoom(Table());
       if (strings_.live > (settings_.drops ? 0.875 : 0.985) * strings_.bytes) break;
     }
     // Only the tables that have landed during the round stay unsettled.
     const double newer = (seen_.admitted - dirty_ - spilled_ - landed) * settings_.strings;
-    strings_.unmerged = std::clamp(newer, 0.0, strings_.bytes);
+    strings_.unmerged = std::min(std::max(newer, 0.0), strings_.bytes);
     tolerated_ = std::min(strings_.bytes - strings_.live, strings_.bytes - strings_.unmerged);
     compacted_ = Tier() - rows_.unmerged - strings_.unmerged - tolerated_;
     bytes_per_key_ = keys > 0 ? compacted_ / keys : 0;
+    if (is_thorough) Snapshot();
     in_round_ = false;
+    steps_work_ = true;
     ++seen_.rounds;
     ++jobs_;
     Measure();
     next_attempt_ms_ =
         seen_.now_ms + std::clamp<int64_t>(4 * (seen_.now_ms - started_ms), 1000, 60'000);
-    if (usage_.total <= Budget().limit) return;
+    if (!Ledger().ExceedsOwnLimit()) return;
     save_is_scheduled_ = saving_ != Saving::kNo;
     StartSave();
   }
@@ -422,6 +507,7 @@ class DiskControlModel {
   double log_ = 0;
   double replaced_ = 0;  // Only checkpoints link these tables.
   double compacting_ = 0;
+  double claimed_ = 0;
   double output_ = 0;
   int64_t last_write_ms_ = 0;
 
@@ -438,6 +524,12 @@ class DiskControlModel {
   WriterPacer pacer_;
   HoldTimeout timeout_;
   double bound_ = 0;
+  double deletion_bound_ = 0;
+  double deletion_burst_ = 0;
+  bool holds_deletions_ = false;
+  double reserve_ = 0;
+  int64_t loan_ends_ms_ = 0;
+  double dump_grant_ = 0;
   uint64_t jobs_ = 0;
   int skipped_ = 0;
   int64_t next_watch_ms_ = 0;
@@ -445,6 +537,7 @@ class DiskControlModel {
   bool in_round_ = false;
   bool in_steps_ = false;
   bool stepping_ = false;
+  bool steps_work_ = true;
   double compacted_ = 0;
   double bytes_per_key_ = 0;
   int64_t next_attempt_ms_ = 0;

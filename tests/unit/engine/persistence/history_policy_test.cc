@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "engine/persistence/disk/volume_budget.h"
+#include "engine/persistence/disk/disk_ledger.h"
 
 namespace holdfast {
 namespace {
@@ -62,6 +62,10 @@ TEST(HistoryPolicyTest, APeriodWithoutWritesStaysUnlessItKeepsManyFreedBytes) {
   EXPECT_FALSE(NextHistoryStep(periods, limits));
 }
 
+uint64_t HistoryAllowance(const DiskUsage& usage, uint64_t max_disk, bool drops) {
+  return DiskLedger({.max_disk = max_disk, .drops = drops, .usage = usage}).ForHistory();
+}
+
 TEST(HistoryPolicyTest, ItMayUseTheFreePartOfMaxDisk) {
   constexpr uint64_t kMegabytes = uint64_t{1} << 20;
   const DiskUsage usage{.total = 10 * kMegabytes, .free = 400 * kMegabytes};
@@ -78,9 +82,8 @@ TEST(HistoryPolicyTest, ItIsGoneBeforeAnyLimitIsReached) {
   EXPECT_EQ(HistoryAllowance({.total = 600, .pending = 100}, 1000, false), 200U);
   for (uint64_t used = 0; used < kWholeVolume; used += kWholeVolume / 100) {
     const DiskUsage usage{.total = used, .tier = used, .free = kWholeVolume - used};
-    const VolumeBudget volume{usage};
-    const DiskBudget cache{.limit = volume.CacheLimit(), .drops = true, .usage = usage};
-    EXPECT_TRUE(used < volume.Limit() || HistoryAllowance(usage, 0, false) == 0) << used;
+    const DiskLedger cache({.drops = true, .usage = usage});
+    EXPECT_TRUE(used < cache.volume_limit() || HistoryAllowance(usage, 0, false) == 0) << used;
     EXPECT_TRUE(cache.ShareToDrop(used) == 0 || HistoryAllowance(usage, 0, true) == 0) << used;
   }
 }

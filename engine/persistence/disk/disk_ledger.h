@@ -1,0 +1,165 @@
+// The ledger of disk space. Everything that takes space asks it how much it may take, and it says
+// when space has to be freed. It has one limit, which is the smaller of `max-disk` and what the
+// volume leaves beside the floors of the ReservePlan. resources.md, "Disk space", has the rules.
+//
+// It works on one measurement, which includes the work that admitted writes and running jobs have
+// yet to do. Space is free only when the last link of a file is gone.
+//
+// It is a plain value that any thread may copy, and nothing here can fail.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "engine/persistence/disk/disk_usage.h"
+#include "engine/persistence/disk/reserve_plan.h"
+#include "engine/persistence/disk/workspace.h"
+
+namespace holdfast {
+
+enum class DiskAdmission : uint8_t {
+  kOpen,
+  kSlowed,  // Writes that add data wait, and a few are admitted now and then.
+  kHeld,    // They all wait.
+  kRefused,
+};
+
+class DiskLedger {
+ public:
+  struct Inputs {
+    uint64_t max_disk = 0;  // It is 0 if there is none.
+    bool drops = false;     // The policy is drop-coldest.
+    DiskUsage usage = {};
+    uint64_t outside_after_snapshot = 0;  // This was `usage.outside` after the last snapshot.
+    uint64_t kept = 0;                    // Snapshots do not release this part of it.
+    uint64_t claimed = 0;                 // A job is waiting for so much room.
+    bool has_tier = true;
+    bool can_reclaim = true;       // Compactions and snapshots work.
+    bool can_drop = true;          // The last attempt found enough cold keys.
+    bool evicts_in_steps = false;  // Steps make the room, and not rounds.
+    bool is_loading = false;       // The volume does not limit a store that loads.
+    bool is_syncing = false;       // A full synchronization fills the volume only for a while.
+  };
+  // Commands that add data may have so many bytes before the next measurement. For slowed writers,
+  // that is their pace (writer_pacer.h).
+  struct WriteGrant {
+    DiskAdmission admission = DiskAdmission::kOpen;
+    uint64_t bytes = UINT64_MAX;
+  };
+
+  explicit DiskLedger(const Inputs& inputs);
+
+  const DiskUsage& usage() const { return in_.usage; }
+  const Workspace& workspace() const { return workspace_; }
+  bool drops() const { return in_.drops; }
+  bool can_reclaim() const { return in_.can_reclaim; }
+
+  // Without `max-disk`, a limit applies only while the volume is tight. It is very high otherwise.
+  bool HasLimit() const { return limit_ < DiskUsage::kUnlimited; }
+  bool IsTight() const { return in_.usage.IsTight() && !in_.is_loading; }
+  uint64_t limit() const { return limit_; }
+  // This is the limit that will apply once the volume is tight, or 0 if there will be none.
+  uint64_t ExpectedLimit() const;
+  // The files, with what the next snapshot adds, may take so much of the volume. It is never 0.
+  uint64_t volume_limit() const { return volume_limit_; }
+  // Returns what a limit leaves for the live tier.
+  uint64_t TierCapacity(uint64_t limit) const { return limit - std::min(in_.kept, limit / 2); }
+  uint64_t TierCapacity() const { return TierCapacity(limit_); }
+
+  WriteGrant ForWriters() const;
+  // The volume alone allows writers so many bytes before the next measurement.
+  uint64_t ForWritersOnVolume() const;
+  // Deletions may have so many bytes before the next measurement. Another program may take all free
+  // space meanwhile. They then run on the reserve, so they may take only a burst in that time.
+  uint64_t ForDeletions() const;
+  uint64_t DeletionBurst() const;
+  // One job of a compaction may write so much. A job that does not borrow the reserve must not
+  // begin unless it also fits into the second amount.
+  uint64_t ForJob() const;
+  uint64_t ForJobWithoutLoan() const;
+  // A node may append so many bytes of entries, any of which may be a deletion.
+  uint64_t ForEntries() const;
+  // The rows of a landing need room twice, in the spill log and in a table.
+  uint64_t ForLanding() const;
+  // `max-disk` does not count the zeros ahead of the log, so they have to fit into its margin.
+  uint64_t ForPreallocation() const { return limit_ / 128; }
+  uint64_t ForUseRecord() const;
+  uint64_t ForHistory() const;
+  // RDB files, backups and a replica's stream may take so much before they cost keys or writes.
+  uint64_t ForOtherFiles() const;
+
+  // The files exceed `max-disk`, or the limit that a cache takes from its volume.
+  bool ExceedsOwnLimit() const { return in_.usage.total > own_limit_; }
+  // The data does not fit, even right after a snapshot.
+  bool IsOverfull() const { return in_.usage.tier + in_.kept > limit_; }
+  // The files exceed what the volume leaves for them.
+  bool LacksVolume() const;
+  bool IsOver() const { return ExceedsOwnLimit() || LacksVolume(); }
+  // The data does not fit on the volume, or the work that would show whether it does is failing.
+  bool IsStuckOnVolume() const;
+  // Deletions have used much of the space that is needed to apply them to the tier.
+  bool DeletionsMustWait() const;
+  // Too little is free even for writes that add no data.
+  bool IsExhausted() const;
+  // So many bytes of the volume may be free after the next snapshot and a compaction that is due.
+  uint64_t ExpectedFreeBytes() const;
+  // The operator has changed the policy or made room. A volume's limit always varies a little.
+  bool HasRelaxedSince(const DiskLedger& earlier) const {
+    return !in_.drops || limit_ - limit_ / 8 > earlier.limit_;
+  }
+
+  // `is_cleaning` means that the live tier has temporary files, which no snapshot removes.
+  bool SnapshotDue(bool is_cleaning) const;
+  // A snapshot would release more than a table.
+  bool SnapshotFreesSpace() const { return in_.usage.outside > in_.kept + workspace_.TableBytes(); }
+  // The older checkpoints of `snapshot-keep` have to go, because the volume has no room for a job
+  // of this size. With a size of 0, it is because the next compaction would lack room.
+  bool MustReleaseCheckpoints(uint64_t job_bytes) const;
+  bool CompactionDue() const;
+  // A store without a tier should rewrite its log, because its volume is getting full.
+  bool RewriteDue() const;
+  bool StepDue() const;
+  // Returns true if steps can make the room of a cache whose live data takes so much in the tier.
+  bool SuitsSteps(uint64_t live_bytes) const;
+  // A cache keeps all keys up to the first of these sizes. Beyond the second, it needs a round.
+  uint64_t LeastLiveBytes() const;
+  uint64_t MostSteppedBytes() const;
+  // Returns the share of the live data that a round has to delete, if it takes so much in the tier.
+  double ShareToDrop(uint64_t live_bytes) const;
+  // Returns true if a compaction of a whole level may not fit, or soon will not. The answer depends
+  // on the previous one, so that it seldom changes.
+  bool NeedsSmallJobs(bool did_before) const;
+
+ private:
+  // Writers are slowed once less than `band` is left of some room.
+  struct Headroom {
+    uint64_t left = DiskUsage::kUnlimited;
+    uint64_t band = 0;
+
+    bool IsShort() const { return left < band; }
+    uint64_t Pace() const;
+  };
+
+  ReservePlan Floors() const { return {in_.usage}; }
+  // The data takes at most so much after the next snapshot.
+  uint64_t DataBytes() const { return in_.usage.tier + in_.kept + in_.usage.pending; }
+  uint64_t SettledBytes() const;
+  uint64_t StayingBytes() const;
+  uint64_t VolumeBesideFloors() const;
+  uint64_t HeadroomForCleaning(uint64_t mark) const;
+  bool IsFarBelowLimit() const;
+  bool SpaceWillBeFreed() const;
+  bool WritersMustStop() const;
+  Headroom FilesHeadroom(uint64_t other_bytes = 0) const;
+  Headroom TierHeadroom() const;
+  Headroom LevelZeroHeadroom() const;
+  uint64_t LowestPace(const Headroom& files) const;
+
+  Inputs in_;
+  uint64_t volume_limit_;
+  uint64_t own_limit_;  // This is `max-disk`, or a lower limit for a cache on a small volume.
+  uint64_t limit_;
+  Workspace workspace_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,92 @@
+#include "engine/persistence/disk/reserve_plan.h"
+
+#include <algorithm>
+
+namespace holdfast {
+namespace {
+
+constexpr uint64_t kVolumeMegabyte = uint64_t{1} << 20;
+// A snapshot of an empty data set takes less than this.
+constexpr uint64_t kEmptySnapshotBytes = kVolumeMegabyte / 2;
+
+}  // namespace
+
+// A job rewrites a range, which may have outgrown its size by half, or at least one table. It gets
+// half of this, because the checkpoint keeps the tables that the last one replaced.
+uint64_t ReservePlan::ForCompaction() const {
+  const uint64_t two_ranges = usage.tier / 16 + std::min(usage.tier / 16, 4 * kVolumeMegabyte);
+  return kVolumeMegabyte + two_ranges + std::max(usage.tier / 32, 2 * usage.largest_table);
+}
+
+uint64_t ReservePlan::ForDeletions() const {
+  constexpr uint64_t kPartOfTier = 64;
+  return std::min(kVolumeMegabyte + usage.tier / kPartOfTier, 16 * kVolumeMegabyte);
+}
+
+uint64_t ReservePlan::Slack() const {
+  constexpr uint64_t kPartOfTier = 64;
+  return std::min(2 * kVolumeMegabyte + usage.tier / kPartOfTier, 256 * kVolumeMegabyte);
+}
+
+// A snapshot that fits only into the room for further deletions is worth more than those, because
+// it frees the log. FLUSHALL must remain possible if it fails all the same, or if another program
+// takes its room, so only the snapshot after a flush gets the last space. A compaction never gets
+// the room for deletions, because it frees nothing before the next snapshot.
+uint64_t ReservePlan::NeverLent() const {
+  if (!usage.saving) return std::max(ForDeletions(), usage.kept_from_step);
+  if (usage.compacting > 0) {
+    return std::max(ForDeletions(),
+                    ExcessOver(usage.kept_from_step, ForSnapshot() + kEmptySnapshotBytes));
+  }
+  const uint64_t both = usage.free + usage.reserve;
+  if (usage.pending < kEmptySnapshotBytes && both < 2 * ForDeletions()) {
+    return std::clamp(ExcessOver(both, kVolumeMegabyte), usage.is_flushed ? 0 : kEmptySnapshotBytes,
+                      ForDeletions());
+  }
+  // The data usually takes less on disk than in memory.
+  const bool may_fit = usage.pending < 2 * both;
+  const bool fits_without = both >= ForDeletions() + ForSnapshot() + kVolumeMegabyte;
+  return may_fit && !fits_without ? kEmptySnapshotBytes : ForDeletions();
+}
+
+uint64_t ReservePlan::KeptFromStep(uint64_t bytes) const {
+  return ExcessOver(usage.reserve, ExcessOver(bytes + kEmptySnapshotBytes, usage.free));
+}
+
+bool ReservePlan::LoanWasTaken() const {
+  constexpr uint64_t kToleranceBytes = kVolumeMegabyte / 4;
+  return usage.occupied_before_loan != 0 && usage.Occupied() + 2 * usage.free + kToleranceBytes <
+                                                usage.occupied_before_loan + usage.free_before_loan;
+}
+
+uint64_t ReservePlan::ReserveTarget(ReserveLoan loan) const {
+  constexpr uint64_t kPartOnLargeVolume = 32;
+  constexpr uint64_t kLeastOnLargeVolume = 4 * kVolumeMegabyte;
+  constexpr uint64_t kPartOfTolerance = 16;
+  constexpr uint64_t kPartOfSlackOnDemand = 4;  // Only the next log file and the hot list need it.
+  uint64_t wanted = Needed();
+  if (!usage.IsTight()) {
+    wanted = usage.total / kPartOnLargeVolume;
+    if (wanted < kLeastOnLargeVolume) return 0;
+  }
+  const uint64_t both = usage.free + usage.reserve;
+  if (loan != ReserveLoan::kNone) {
+    uint64_t lent = Slack() / kPartOfSlackOnDemand;
+    if (loan != ReserveLoan::kOnDemand) lent = Slack() + ForSnapshot() + usage.pending / 4;
+    if (loan == ReserveLoan::kRepair) lent += ForCompaction() / 2;
+    const uint64_t released = ExcessOver(lent, usage.free_before_loan);
+    const uint64_t unlent =
+        ExcessOver(usage.occupied_before_loan, released + usage.Occupied() - usage.reserve);
+    const uint64_t kept = std::min(std::max(NeverLent(), unlent), usage.reserve);
+    const uint64_t taken_back = usage.saving ? 0 : std::min(ForDeletions(), both / 2);
+    return std::min(wanted, std::max({ExcessOver(both, lent), kept, taken_back}));
+  }
+  // The file is not resized for every small change of the data.
+  const uint64_t tolerance = wanted / kPartOfTolerance;
+  if (usage.reserve >= wanted && usage.reserve <= wanted + 2 * tolerance && usage.free >= Slack())
+    return usage.reserve;
+  const uint64_t possible = ExcessOver(both, Slack());
+  return std::min(wanted + tolerance, std::max(possible, std::min(wanted, usage.reserve)));
+}
+
+}  // namespace holdfast

@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""Shows that the simulation of disk space notices each rule of the ledger when it is left out.
+
+For each rule, this compiles the simulation with a changed copy of the source that enforces it. The
+simulation must then report the harm that the rule prevents. It needs no build directory.
+"""
+import argparse
+import os
+import subprocess
+import sys
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[4]
+LEDGER = "engine/persistence/disk/disk_ledger.cc"
+WORKSPACE = "engine/persistence/disk/workspace.cc"
+RESERVE = "engine/persistence/disk/reserve_plan.cc"
+SOURCES = [LEDGER, WORKSPACE, RESERVE, "engine/persistence/disk/writer_pacer.cc",
+           "engine/persistence/disk/hold_timeout.cc",
+           "tests/unit/engine/persistence/disk_control_simulation_test.cc"]
+SEEDS_OF_A_RUN = 100
+EXCESS, NO_SPACE = "The files exceed their bound", "A write finds no space"
+STALL, LOST_KEYS = "A writer waits for over a second", "A key is deleted although"
+TOO_MUCH_DATA = "The live data exceeds the limit"
+
+
+@dataclass
+class Mistake:
+    words: str
+    harm: str  # The simulation has to print this text.
+    old: str
+    new: str
+    path: str = LEDGER
+
+
+MISTAKES = [
+    Mistake("The volume sets no limit", NO_SPACE,
+            "return std::max<uint64_t>(ExcessOver(usage.total + usage.released",
+            "return std::max<uint64_t>(ExcessOver(kept_free + usage.total + usage.released"),
+    Mistake("A cache may fill all that its volume leaves", "A full cache",
+            "return std::max<uint64_t>(LargestLimitWithin(volume_limit), 1);",
+            "return volume_limit + volume_limit / 6;"),
+    Mistake("Data that must stay gets no more room", "does not come to rest",
+            "ExcessOver(staying_bytes + staying_bytes / 4,", "ExcessOver(0,", WORKSPACE),
+    Mistake("Admitted writes and running jobs do not count", EXCESS,
+            "in_.usage.Committed() + other_bytes", "in_.usage.total + other_bytes"),
+    Mistake("A job does not wait for room", EXCESS,
+            "std::min(on_volume, HeadroomForCleaning(kJobMark))", "on_volume"),
+    Mistake("Writers take the room of a waiting job", EXCESS,
+            "FilesHeadroom(in_.claimed + in_.usage.released)", "FilesHeadroom(in_.usage.released)"),
+    Mistake("Writers are not paced by the files", STALL,
+            "std::min({files.Pace(), tier.Pace(),", "std::min({tier.Pace(),"),
+    Mistake("Writers are not paced by the tier", STALL,
+            "in_.evicts_in_steps || CompactionDue() ? TierHeadroom() : Headroom()", "Headroom()"),
+    Mistake("Writers have no lowest pace", STALL,
+            "std::max(pace, LowestPace(files))", "pace"),
+    Mistake("Writers never stop", EXCESS, "if (WritersMustStop())", "if (false)"),
+    Mistake("Writes are granted beyond the limit of the data", TOO_MUCH_DATA,
+            "in_.drops ? UINT64_MAX : ExcessOver(limit_, DataBytes())", "UINT64_MAX"),
+    Mistake("Deletions ignore max-disk", EXCESS,
+            "!in_.can_reclaim || own_limit_ > limit_) return bytes;", "true) return bytes;"),
+    Mistake("Deletions may get nothing", "A deletion waits for ever",
+            "ExcessOver(available, floor) / 4, available / 32, kLeastBytes",
+            "ExcessOver(available, Floors().Needed() + Floors().Slack())"),
+    Mistake("The history does not yield", EXCESS,
+            "return in_.max_disk != 0 ? unused :", "return in_.max_disk != 0 ? limit :"),
+    Mistake("Other files may cost a cache its keys", LOST_KEYS,
+            "in_.drops ? MostFileBytes(std::min(used + used / 3, MaxDiskOf(in_))) : used", "used"),
+    Mistake("No snapshot is taken for the data in memory", "Writes are refused although",
+            "if (files.left <= files.band / 3 &&", "if (false &&"),
+    Mistake("Steps begin only at the limit", STALL,
+            "in_.usage.tier > PercentOf(TierCapacity(), Workspace::kBeginPercent) &&",
+            "in_.usage.tier > TierCapacity() &&"),
+]
+
+
+def compile_source(source: Path, output: Path) -> Path:
+    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O2", "-w", "-DFMT_SHARED",
+                    f"-I{ROOT}", f"-I{ROOT}/engine/include", "-c", source, "-o", output],
+                   check=True)
+    return output
+
+
+def first_harm(mistake: Mistake, objects: dict[str, Path], scratch: Path, seeds: int) -> str:
+    text = (ROOT / mistake.path).read_text()
+    if text.count(mistake.old) != 1:
+        sys.exit(f"{mistake.path} does not have this text exactly once: {mistake.old}")
+    changed = scratch / "changed.cc"
+    changed.write_text(text.replace(mistake.old, mistake.new))
+    linked = objects | {mistake.path: compile_source(changed, scratch / "changed.o")}
+    subprocess.run([os.environ.get("CXX", "c++"), *linked.values(), "-lfmt", "-lgtest",
+                    "-lgtest_main", "-o", scratch / "simulation"], check=True)
+    others = set()
+    for seed in range(1, seeds + 1, SEEDS_OF_A_RUN):
+        output = subprocess.run([scratch / "simulation"], text=True, stdout=subprocess.PIPE,
+                                env={"HOLDFAST_SEED": str(seed)}, check=False).stdout
+        for line in output.splitlines():
+            if line.startswith("HOLDFAST_SEED=") and mistake.harm in line:
+                return line
+            if line.startswith("HOLDFAST_SEED="):
+                others.add(line.split(": ", 1)[1])
+    print(f"Other harms: {sorted(others)}")
+    return ""
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--seeds", type=int, default=2000, help="the most seeds for one mistake")
+    arguments = parser.parse_args()
+    missed = 0
+    with tempfile.TemporaryDirectory() as folder:
+        scratch = Path(folder)
+        objects = {path: compile_source(ROOT / path, scratch / f"{number}.o")
+                   for number, path in enumerate(SOURCES)}
+        for mistake in MISTAKES:
+            harm = first_harm(mistake, objects, scratch, arguments.seeds)
+            print(f"{mistake.words}.\n  {harm or 'NOT NOTICED'}", flush=True)
+            missed += not harm
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -41,7 +41,8 @@ std::string_view WriteVerdict::Refusal(const Effects& command) const {
 void WriteVerdict::AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst,
                              uint64_t reserved) {
   reserved_.store(reserved, std::memory_order_relaxed);
-  deletion_burst_left_.store(static_cast<int64_t>(deletion_burst), std::memory_order_relaxed);
+  deletion_burst_.store(deletion_burst, std::memory_order_relaxed);
+  deletion_burst_used_.store(0, std::memory_order_relaxed);
   deletion_bound_.store(deletion_bytes, std::memory_order_relaxed);
   bound_.store(std::min(bytes, deletion_bytes), std::memory_order_relaxed);
 }
@@ -56,8 +57,9 @@ bool WriteVerdict::TryAdmit(uint64_t bytes, bool adds_data, int64_t waited_ms) {
     for_others = for_others * kWaitForHalfMs / (kWaitForHalfMs + static_cast<uint64_t>(waited_ms));
   if (admitted_bytes() + for_others >= bound) return false;
   if (!adds_data) {
-    if (deletion_burst_left_.load(std::memory_order_relaxed) <= 0) return false;
-    deletion_burst_left_.fetch_sub(static_cast<int64_t>(bytes), std::memory_order_relaxed);
+    if (deletion_burst_used() >= deletion_burst_.load(std::memory_order_relaxed)) return false;
+    deletion_burst_used_.fetch_add(bytes, std::memory_order_relaxed);
+    if (bound == kOnlyBurst) return true;
   }
   admitted_bytes_.fetch_add(bytes, std::memory_order_relaxed);
   return true;

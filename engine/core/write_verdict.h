@@ -64,6 +64,8 @@ class WriteVerdict {
   // The last `reserved` bytes below the first bound are for writes that have waited. The longer one
   // has waited, the more of them it may use, so that no thread's clients starve.
   static constexpr uint64_t kAnyBytes = UINT64_MAX;
+  // With this bound, deletions have only their burst, and do not count among the admitted bytes.
+  static constexpr uint64_t kOnlyBurst = kAnyBytes - 1;
   static constexpr int64_t kWaitForAllReservedMs = 1000;
   void AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst,
                  uint64_t reserved = 0);
@@ -71,14 +73,18 @@ class WriteVerdict {
   // Counts a command, or returns false if it has to wait.
   bool TryAdmit(uint64_t bytes, bool adds_data, int64_t waited_ms = kWaitForAllReservedMs);
   uint64_t admitted_bytes() const { return admitted_bytes_.load(std::memory_order_relaxed); }
+  uint64_t deletion_burst_used() const {
+    return deletion_burst_used_.load(std::memory_order_relaxed);
+  }
 
  private:
   std::atomic<uint16_t> reasons_{0};
   std::atomic<uint64_t> bound_{kAnyBytes};
   std::atomic<uint64_t> deletion_bound_{kAnyBytes};
+  std::atomic<uint64_t> deletion_burst_{0};
   std::atomic<uint64_t> reserved_{0};
   alignas(64) std::atomic<uint64_t> admitted_bytes_{0};
-  std::atomic<int64_t> deletion_burst_left_{0};
+  std::atomic<uint64_t> deletion_burst_used_{0};
 };
 
 }  // namespace holdfast

@@ -33,6 +33,7 @@ constexpr uint64_t kSnapshotMargin = 13;
 constexpr uint64_t kUrgentSnapshotMargin = 6;
 
 constexpr uint64_t kLeastGrantBytes = uint64_t{64} << 10;
+constexpr uint64_t kLeastDeletionBytes = uint64_t{16} << 10;
 
 uint64_t LimitOfVolume(const DiskUsage& usage) {
   const ReservePlan floors{usage};
@@ -213,8 +214,8 @@ DiskLedger::WriteGrant DiskLedger::ForWriters() const {
     // the history does not yield, and a round may begin its next job.
     const uint64_t for_job =
         in_.evicts_in_steps ? 0 : std::min(files.left / 2, 2 * workspace_.RangeBytes());
-    const uint64_t room =
-        std::min({ExcessOver(files.left, in_.usage.history + for_job), tier.left, for_data});
+    const uint64_t room = std::min(
+        {ExcessOver(files.left, std::max(in_.usage.history, for_job)), tier.left, for_data});
     return {DiskAdmission::kOpen, std::max(room / 4, kLeastGrantBytes)};
   }
   const uint64_t pace = std::min({files.Pace(), tier.Pace(), backlog.Pace(), for_data});
@@ -239,34 +240,36 @@ bool DiskLedger::IsExhausted() const {
          DeletionsMustWait();
 }
 
-// After the limit was lowered, the tier may exceed it by any amount. The work that frees space then
-// still gets the room of two ranges.
+// The files of a database cannot come near a `max-disk` that is far above the limit of its volume.
+bool DiskLedger::MayReachOwnLimit() const { return own_limit_ - own_limit_ / 4 <= limit_; }
+
+// After the limit was lowered, the tier may exceed any mark. The work that frees space then still
+// gets the room of one or two ranges.
 uint64_t DiskLedger::HeadroomForCleaning(uint64_t mark) const {
   const uint64_t beside_tier =
-      IsOverfull() ? in_.usage.tier + in_.kept + workspace_.scale() / 16 : 0;
+      in_.usage.tier + in_.kept + workspace_.scale() / (IsOverfull() ? 16 : 24);
   return ExcessOver(std::max(workspace_.Mark(mark), beside_tier), in_.usage.Committed());
 }
 
 // A deletion takes space in the log, and its tombstone takes about as much again. The grant is
 // never 0, because only further deletions may make a compaction worthwhile.
+uint64_t DiskLedger::ForDeletionsOnVolume() const {
+  const uint64_t available = in_.usage.Available();
+  const uint64_t floor = Floors().Needed() - Floors().ForCompaction() / 2;
+  return std::max({ExcessOver(available, floor) / 4, available / 32, kLeastDeletionBytes});
+}
+
+// Another program may take all free space before the next measurement. Deletions then run on the
+// reserve, so they may take only a part of that, however much is free now.
 uint64_t DiskLedger::ForDeletions() const {
-  constexpr uint64_t kLeastBytes = uint64_t{16} << 10;
   constexpr uint64_t kLeastDeletedPart = 16'384;
-  uint64_t bytes = DiskUsage::kUnlimited;
-  if (in_.usage.IsTight()) {
-    const uint64_t available = in_.usage.Available();
-    const uint64_t floor = Floors().Needed() - Floors().ForCompaction() / 2;
-    bytes = std::max({ExcessOver(available, floor) / 4, available / 32, kLeastBytes});
-  }
-  if (!in_.has_tier || !in_.can_reclaim || own_limit_ > limit_) return bytes;
+  const uint64_t of_reserve = in_.usage.IsTight() ? Floors().Needed() / 8 : DiskUsage::kUnlimited;
+  if (!in_.has_tier || !in_.can_reclaim || !MayReachOwnLimit()) return of_reserve;
   uint64_t room = HeadroomForCleaning(kLowestPaceMark);
   if (!IsOverfull())
     room = std::min(room, ExcessOver(workspace_.Mark(kTombstoneMark), in_.usage.tier + in_.kept));
-  return std::min(bytes, std::max({room / 8, limit_ / kLeastDeletedPart, kLeastBytes}));
-}
-
-uint64_t DiskLedger::DeletionBurst() const {
-  return in_.usage.IsTight() ? Floors().Needed() / 8 : DiskUsage::kUnlimited;
+  return std::min(of_reserve,
+                  std::max({room / 8, limit_ / kLeastDeletedPart, kLeastDeletionBytes}));
 }
 
 // Jobs and entries never get the room of the next snapshot or of further deletions.
@@ -279,7 +282,7 @@ uint64_t DiskLedger::VolumeBesideFloors() const {
 // has replaced.
 uint64_t DiskLedger::ForJob() const {
   const uint64_t on_volume = VolumeBesideFloors() / 2;
-  return own_limit_ > limit_ ? on_volume : std::min(on_volume, HeadroomForCleaning(kJobMark));
+  return MayReachOwnLimit() ? std::min(on_volume, HeadroomForCleaning(kJobMark)) : on_volume;
 }
 
 // The space beyond the limit of the volume belongs to the log and to the rounds.
@@ -292,7 +295,8 @@ uint64_t DiskLedger::ForJobWithoutLoan() const {
 // A running job has counted on the space that is free now.
 uint64_t DiskLedger::ForEntries() const {
   if (DeletionsMustWait()) return 0;
-  return std::min(ForDeletions(), ExcessOver(VolumeBesideFloors(), in_.usage.compacting) / 4);
+  return std::min(ForDeletionsOnVolume(),
+                  ExcessOver(VolumeBesideFloors(), in_.usage.compacting) / 4);
 }
 
 uint64_t DiskLedger::ForLanding() const {
@@ -315,8 +319,7 @@ uint64_t DiskLedger::ForHistory() const {
   const uint64_t on_volume =
       in_.drops ? PercentOf(LimitOfCacheWithin(volume_limit_), kDropAbovePercent) : volume_limit_;
   const uint64_t limit = std::min(on_volume, MaxDiskOf(in_));
-  const uint64_t unused =
-      ExcessOver(limit - limit / 10, usage.total + usage.pending + usage.compacting);
+  const uint64_t unused = ExcessOver(limit - limit / 10, usage.Committed());
   // The operator has set aside the space of `max-disk` for this store.
   return in_.max_disk != 0 ? unused : std::min(usage.free / 10, unused);
 }

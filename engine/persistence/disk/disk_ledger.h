@@ -30,7 +30,7 @@ class DiskLedger {
     uint64_t max_disk = 0;  // It is 0 if there is none.
     bool drops = false;     // The policy is drop-coldest.
     DiskUsage usage = {};
-    uint64_t outside_after_snapshot = 0;  // This was `usage.outside` after the last snapshot.
+    uint64_t outside_after_snapshot = 0;  // The last snapshot left so much of `usage.outside`.
     uint64_t kept = 0;                    // Snapshots do not release this part of it.
     uint64_t claimed = 0;                 // A job is waiting for so much room.
     bool has_tier = true;
@@ -69,10 +69,10 @@ class DiskLedger {
   WriteGrant ForWriters() const;
   // The volume alone allows writers so many bytes before the next measurement.
   uint64_t ForWritersOnVolume() const;
-  // Deletions may have so many bytes before the next measurement. Another program may take all free
-  // space meanwhile. They then run on the reserve, so they may take only a burst in that time.
+  // Deletions may have so many bytes before the next measurement. On a tight volume, they also have
+  // to fit into the second amount, beside what the writers get.
   uint64_t ForDeletions() const;
-  uint64_t DeletionBurst() const;
+  uint64_t ForDeletionsOnVolume() const;
   // One job of a compaction may write so much. A job that does not borrow the reserve must not
   // begin unless it also fits into the second amount.
   uint64_t ForJob() const;
@@ -147,6 +147,7 @@ class DiskLedger {
   uint64_t StayingBytes() const;
   uint64_t VolumeBesideFloors() const;
   uint64_t HeadroomForCleaning(uint64_t mark) const;
+  bool MayReachOwnLimit() const;
   bool IsFarBelowLimit() const;
   bool SpaceWillBeFreed() const;
   bool WritersMustStop() const;

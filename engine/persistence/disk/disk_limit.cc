@@ -107,7 +107,7 @@ void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   reclaim_->FillFigures(figures);
 }
 
-// It takes no lock, and knows only what the limits derive from.
+// It does not lock `mutex_`, and knows only what the limits derive from.
 DiskLedger DiskLimit::LedgerOfLimits() const {
   return DiskLedger({.max_disk = Limit(), .drops = DropsKeys(), .usage = meter_->usage()});
 }
@@ -190,15 +190,18 @@ void DiskLimit::SetAllowances(const DiskLedger& ledger, uint64_t allowance, bool
   if (core_.loading()) allowance = 0;
   const bool counts =
       applies && !refuses && !core_.loading() && allowance < kUncountedAllowanceBytes;
-  const uint64_t for_deletions =
-      std::min(ledger.ForDeletions(), core_.loading() ? kFirstAllowanceBytes : UINT64_MAX);
-  const bool counts_deletions = applies && (ledger.usage().IsTight() || !core_.loading()) &&
-                                std::max(allowance, for_deletions) < kUncountedAllowanceBytes;
+  const uint64_t on_volume =
+      std::min(ledger.ForDeletionsOnVolume(), core_.loading() ? kFirstAllowanceBytes : UINT64_MAX);
   const uint64_t bound = ledger.usage().admitted + allowance;
-  core_.write_verdict().AdmitUpTo(
-      counts ? bound : WriteVerdict::kAnyBytes,
-      counts_deletions ? bound + for_deletions : WriteVerdict::kAnyBytes, ledger.DeletionBurst(),
-      pacer_.reserved());
+  uint64_t deletion_bound = WriteVerdict::kAnyBytes;
+  if (applies && ledger.usage().IsTight() &&
+      std::max(allowance, on_volume) < kUncountedAllowanceBytes) {
+    deletion_bound = bound + on_volume;
+  } else if (applies && !core_.loading() && (counts || refuses)) {
+    deletion_bound = WriteVerdict::kOnlyBurst;
+  }
+  core_.write_verdict().AdmitUpTo(counts ? bound : WriteVerdict::kAnyBytes, deletion_bound,
+                                  ledger.ForDeletions(), pacer_.reserved());
 }
 
 void DiskLimit::NoteSnapshot() {
@@ -311,9 +314,11 @@ bool DiskLimit::SkipsMeasurement() {
   const DiskLedger ledger = Ledger();
   const uint64_t allowance = ledger.ForWriters().bytes;
   const uint64_t used = core_.write_verdict().admitted_bytes() - ledger.usage().admitted;
-  const bool skips = skipped_measurements_ < kMostSkipped && !ledger.IsTight() &&
-                     tier_ != nullptr && !tier_->HoldsWriters() && !refuses_.load() &&
-                     allowance < kUncountedAllowanceBytes && used < allowance / kPartOfAllowance;
+  const bool skips =
+      skipped_measurements_ < kMostSkipped && !ledger.IsTight() && tier_ != nullptr &&
+      !tier_->HoldsWriters() && !refuses_.load() && allowance < kUncountedAllowanceBytes &&
+      used < allowance / kPartOfAllowance &&
+      core_.write_verdict().deletion_burst_used() < ledger.ForDeletions() / kPartOfAllowance;
   skipped_measurements_ = skips ? skipped_measurements_ + 1 : 0;
   return skips;
 }

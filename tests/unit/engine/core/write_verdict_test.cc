@@ -31,6 +31,15 @@ TEST(WriteVerdict, DeletionsWaitForTheNextMeasurementAfterABurst) {
   EXPECT_TRUE(verdict.TryAdmit(100, false));
 }
 
+TEST(WriteVerdict, DeletionsWithOnlyABurstLeaveTheWritersTheirBytes) {
+  WriteVerdict verdict;
+  verdict.AdmitUpTo(100, WriteVerdict::kOnlyBurst, 150);
+  EXPECT_TRUE(verdict.TryAdmit(200, false));
+  EXPECT_FALSE(verdict.TryAdmit(1, false));
+  EXPECT_TRUE(verdict.TryAdmit(100, true));
+  EXPECT_EQ(verdict.admitted_bytes(), 100U);
+}
+
 TEST(WriteVerdict, AWriteGetsMoreOfTheReservedBytesTheLongerItHasWaited) {
   WriteVerdict verdict;
   verdict.AdmitUpTo(1000, 1000, 1000, /*reserved=*/600);

@@ -156,7 +156,8 @@ class DiskControlModel {
     const double logged = std::min({kLoggedShare * std::min(settings_.deleted, Live()),
                                     deletion_bound_ - seen_.admitted, deletion_burst_});
     if (logged < 1 || holds_deletions_) return false;
-    seen_.admitted += logged;
+    if (usage_.IsTight()) seen_.admitted += logged;
+    deleted_ += logged;
     deletion_burst_ -= logged;
     log_ += logged;
     rows_.bytes += logged;
@@ -269,9 +270,10 @@ class DiskControlModel {
 
   void Watch() {
     const bool skips = skipped_ < 4 && seen_.admission == DiskAdmission::kOpen &&
-                       !usage_.IsTight() &&
+                       !usage_.IsTight() && deleted_ == seen_deleted_ &&
                        Whole(seen_.admitted) - usage_.admitted < Ledger().ForWriters().bytes / 8;
     skipped_ = skips ? skipped_ + 1 : 0;
+    seen_deleted_ = deleted_;
     if (!skips) Measure();
     const DiskLedger ledger = Ledger();
     const WriterPacer::Time now{std::chrono::milliseconds(seen_.now_ms)};
@@ -282,8 +284,8 @@ class DiskControlModel {
     bound_ =
         static_cast<double>(usage_.admitted) +
         static_cast<double>(pacer_.Allowance(seen_.admission, grant.bytes, usage_.admitted, now));
-    deletion_bound_ = bound_ + static_cast<double>(ledger.ForDeletions());
-    deletion_burst_ = static_cast<double>(ledger.DeletionBurst());
+    deletion_bound_ = bound_ + static_cast<double>(ledger.ForDeletionsOnVolume());
+    deletion_burst_ = static_cast<double>(ledger.ForDeletions());
     holds_deletions_ = (in_round_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();
     if (ledger.SnapshotDue(in_round_ || stepping_)) StartSave();
     const int64_t open_ms = last_write_ms_ == seen_.now_ms ? 20 : 100;
@@ -303,7 +305,7 @@ class DiskControlModel {
     if (ledger.CompactionDue() || left_too_much) return true;
     if (!ledger.IsOverfull() || seen_.now_ms < next_attempt_ms_) return false;
     next_attempt_ms_ = seen_.now_ms + 1000;
-    const std::pair state(seen_.admitted, Whole(settings_.limit));
+    const std::pair state(seen_.admitted + deleted_, Whole(settings_.limit));
     return std::exchange(attempted_, state) != state;
   }
 
@@ -524,6 +526,8 @@ class DiskControlModel {
   WriterPacer pacer_;
   HoldTimeout timeout_;
   double bound_ = 0;
+  double deleted_ = 0;
+  double seen_deleted_ = 0;
   double deletion_bound_ = 0;
   double deletion_burst_ = 0;
   bool holds_deletions_ = false;

@@ -168,7 +168,7 @@ class DiskControlRun {
     const auto waited_ms = static_cast<double>(seen.now_ms - advanced_ms_);
     // Near the limit of its data, a store may need two rounds to see whether a write still fits.
     Require(waited_ms <= longest_ms, "The writers do not advance.");
-    const bool has_room = settings_.drops || most_staying_ < 0.8 * Limit();
+    const bool has_room = settings_.drops || most_staying_ < 0.88 * Limit();
     Require(!has_room || changes_limit_ || waited_ms <= 1100, "A writer waits for over a second.");
   }
 

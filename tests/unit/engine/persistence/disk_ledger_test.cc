@@ -250,6 +250,38 @@ TEST(DiskLedger, DeletionsAreSlowedAtMaxDiskButKeepRoomAfterItWasLowered) {
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForJob(), 180 * kPart);
 }
 
+// A leader paces its own clients. Followers that did so too would delay all commits.
+TEST(DiskLedger, OnlyTheVolumeLimitsTheEntriesOfANode) {
+  Inputs node = OnVolume(970, 900);
+  node.max_disk = 1000 * kMb;
+  node.usage.unmerged = 300 * kMb;
+  EXPECT_LT(DiskLedger(node).ForDeletions(), kMb);
+  EXPECT_GT(DiskLedger(node).ForEntries(), 200 * kMb);
+}
+
+TEST(DiskLedger, JobsKeepToTheMarksIfTheVolumeAllowsALittleLessThanMaxDisk) {
+  Inputs database = OnVolume(880, 20);
+  database.usage.unmerged = 200 * kMb;
+  database.usage.outside = 110 * kMb;
+  database.usage.total += database.usage.outside;
+  EXPECT_GT(DiskLedger(database).ForJob(), 40 * kMb);
+  database.max_disk = 1010 * kMb;
+  ASSERT_LT(DiskLedger(database).limit(), database.max_disk);
+  EXPECT_EQ(DiskLedger(database).ForJob(), 0U);
+}
+
+TEST(DiskLedger, AHistoryOfTheAllowedSizeLeavesTheWritersRoom) {
+  Inputs database = Database(400, 0, 0);
+  database.usage.spilled = 60 * kPart;
+  database.usage.history = DiskLedger(database).ForHistory();
+  EXPECT_GT(GrantOf(database), 20 * kPart);
+}
+
+TEST(DiskLedger, JobsGetRoomWhenTheLimitWasLoweredToJustAboveTheTier) {
+  const DiskLedger cache(CacheOfSteps(990, 0));
+  EXPECT_GT(cache.ForJob(), cache.workspace().RangeBytes());
+}
+
 TEST(DiskLedger, StepsSuitACacheThatIsNotFarBeyondItsRoom) {
   Inputs cache = CacheOfRounds(1200, 0, 0);
   EXPECT_EQ(DiskLedger(cache).LeastLiveBytes(), 750 * kPart);
@@ -388,17 +420,17 @@ TEST(DiskLedger, OtherFilesDoNotGetTheSpaceThatALoweredLimitHasYetToFree) {
 
 TEST(DiskLedger, ABurstOfDeletionsFitsTheReserveIfTheFreeSpaceVanishes) {
   const DiskLedger ledger(OnVolume(8, 500));
-  EXPECT_GT(ledger.ForDeletions(), ledger.usage().reserve);
-  EXPECT_GT(ledger.DeletionBurst(), 0U);
-  EXPECT_LT(ledger.DeletionBurst(), ledger.usage().reserve / 4);
+  EXPECT_GT(ledger.ForDeletionsOnVolume(), ledger.usage().reserve);
+  EXPECT_GT(ledger.ForDeletions(), 0U);
+  EXPECT_LT(ledger.ForDeletions(), ledger.usage().reserve / 4);
 }
 
 TEST(DiskLedger, DeletionsBetweenTwoMeasurementsTakeASmallPartOfTheRoom) {
   Inputs inputs = OnVolume(800, 0);
   for (const uint64_t reserve : {inputs.usage.reserve, 40 * kMb, kMb}) {
     inputs.usage.reserve = reserve;
-    EXPECT_GT(DiskLedger(inputs).ForDeletions(), 0U);
-    EXPECT_LT(DiskLedger(inputs).ForDeletions(), reserve / 4);
+    EXPECT_GT(DiskLedger(inputs).ForDeletionsOnVolume(), 0U);
+    EXPECT_LT(DiskLedger(inputs).ForDeletionsOnVolume(), reserve / 4);
   }
 }
 

@@ -15,14 +15,13 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[4]
 LEDGER = "engine/persistence/disk/disk_ledger.cc"
 WORKSPACE = "engine/persistence/disk/workspace.cc"
-RESERVE = "engine/persistence/disk/reserve_plan.cc"
-SOURCES = [LEDGER, WORKSPACE, RESERVE, "engine/persistence/disk/writer_pacer.cc",
-           "engine/persistence/disk/hold_timeout.cc",
+SOURCES = [LEDGER, WORKSPACE, "engine/persistence/disk/reserve_plan.cc",
+           "engine/persistence/disk/writer_pacer.cc", "engine/persistence/disk/hold_timeout.cc",
            "tests/unit/engine/persistence/disk_control_simulation_test.cc"]
 SEEDS_OF_A_RUN = 100
 EXCESS, NO_SPACE = "The files exceed their bound", "A write finds no space"
 STALL, LOST_KEYS = "A writer waits for over a second", "A key is deleted although"
-TOO_MUCH_DATA = "The live data exceeds the limit"
+TOO_MUCH_DATA, STARVED = "The live data exceeds the limit", "A deletion waits for ever"
 
 
 @dataclass
@@ -41,33 +40,34 @@ MISTAKES = [
     Mistake("A cache may fill all that its volume leaves", "A full cache",
             "return std::max<uint64_t>(LargestLimitWithin(volume_limit), 1);",
             "return volume_limit + volume_limit / 6;"),
-    Mistake("Data that must stay gets no more room", "does not come to rest",
-            "ExcessOver(staying_bytes + staying_bytes / 4,", "ExcessOver(0,", WORKSPACE),
+    Mistake("Data that must stay gets no more room", STALL,
+            "hundred_units_(HundredUnits(limit, staying_bytes))",
+            "hundred_units_(HundredUnits(limit, 0))", WORKSPACE),
     Mistake("Admitted writes and running jobs do not count", EXCESS,
             "in_.usage.Committed() + other_bytes", "in_.usage.total + other_bytes"),
     Mistake("A job does not wait for room", EXCESS,
             "std::min(on_volume, HeadroomForCleaning(kJobMark))", "on_volume"),
-    Mistake("Writers take the room of a waiting job", EXCESS,
+    Mistake("Writers take the room of a waiting job", STARVED,
             "FilesHeadroom(in_.claimed + in_.usage.released)", "FilesHeadroom(in_.usage.released)"),
-    Mistake("Writers are not paced by the files", STALL,
+    Mistake("Writers are not paced by the files", EXCESS,
             "std::min({files.Pace(), tier.Pace(),", "std::min({tier.Pace(),"),
-    Mistake("Writers are not paced by the tier", STALL,
+    Mistake("Writers are not paced by the tier", EXCESS,
             "in_.evicts_in_steps || CompactionDue() ? TierHeadroom() : Headroom()", "Headroom()"),
     Mistake("Writers have no lowest pace", STALL,
             "std::max(pace, LowestPace(files))", "pace"),
-    Mistake("Writers never stop", EXCESS, "if (WritersMustStop())", "if (false)"),
+    Mistake("Writers never stop", TOO_MUCH_DATA, "if (WritersMustStop())", "if (false)"),
     Mistake("Writes are granted beyond the limit of the data", TOO_MUCH_DATA,
             "in_.drops ? UINT64_MAX : ExcessOver(limit_, DataBytes())", "UINT64_MAX"),
     Mistake("Deletions ignore max-disk", EXCESS,
-            "!in_.can_reclaim || own_limit_ > limit_) return bytes;", "true) return bytes;"),
-    Mistake("Deletions may get nothing", "A deletion waits for ever",
-            "ExcessOver(available, floor) / 4, available / 32, kLeastBytes",
+            "!MayReachOwnLimit()) return of_reserve;", "true) return of_reserve;"),
+    Mistake("Deletions may get nothing", STARVED,
+            "ExcessOver(available, floor) / 4, available / 32, kLeastDeletionBytes",
             "ExcessOver(available, Floors().Needed() + Floors().Slack())"),
     Mistake("The history does not yield", EXCESS,
             "return in_.max_disk != 0 ? unused :", "return in_.max_disk != 0 ? limit :"),
     Mistake("Other files may cost a cache its keys", LOST_KEYS,
             "in_.drops ? MostFileBytes(std::min(used + used / 3, MaxDiskOf(in_))) : used", "used"),
-    Mistake("No snapshot is taken for the data in memory", "Writes are refused although",
+    Mistake("Writers that lack room cause no snapshot", STALL,
             "if (files.left <= files.band / 3 &&", "if (false &&"),
     Mistake("Steps begin only at the limit", STALL,
             "in_.usage.tier > PercentOf(TierCapacity(), Workspace::kBeginPercent) &&",

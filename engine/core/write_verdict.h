@@ -72,6 +72,13 @@ class WriteVerdict {
   bool CountsBytes() const { return bound_.load(std::memory_order_relaxed) != kAnyBytes; }
   // Counts a command, or returns false if it has to wait.
   bool TryAdmit(uint64_t bytes, bool adds_data, int64_t waited_ms = kWaitForAllReservedMs);
+  // A command such as EXPIRE logs little, but makes the tier write its key again. Call this after
+  // it was admitted. It charges the size of a typical row to the burst.
+  void ChargeRow() {
+    deletion_burst_used_.fetch_add(row_bytes_.load(std::memory_order_relaxed),
+                                   std::memory_order_relaxed);
+  }
+  void SetRowBytes(uint64_t bytes) { row_bytes_.store(bytes, std::memory_order_relaxed); }
   uint64_t admitted_bytes() const { return admitted_bytes_.load(std::memory_order_relaxed); }
   uint64_t deletion_burst_used() const {
     return deletion_burst_used_.load(std::memory_order_relaxed);
@@ -82,6 +89,7 @@ class WriteVerdict {
   std::atomic<uint64_t> bound_{kAnyBytes};
   std::atomic<uint64_t> deletion_bound_{kAnyBytes};
   std::atomic<uint64_t> deletion_burst_{0};
+  std::atomic<uint64_t> row_bytes_{0};
   std::atomic<uint64_t> reserved_{0};
   alignas(64) std::atomic<uint64_t> admitted_bytes_{0};
   std::atomic<uint64_t> deletion_burst_used_{0};

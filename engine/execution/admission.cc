@@ -97,9 +97,10 @@ bool MustWaitForDisk(ThreadState& thread, Session& session, const PreparedComman
   if (!adds_data && (!HasFlag(session, entry, commands::kWrite) || IsFlush(entry))) return false;
   const int64_t now_ms = thread.batch.monotonic_ms();
   const int64_t since_ms = session.disk_wait_since_ms.value_or(now_ms);
-  const bool waits = !thread.core.write_verdict().TryAdmit(BytesToLog(session, command), adds_data,
-                                                           now_ms - since_ms);
+  WriteVerdict& verdict = thread.core.write_verdict();
+  const bool waits = !verdict.TryAdmit(BytesToLog(session, command), adds_data, now_ms - since_ms);
   if (waits) session.disk_wait_since_ms = since_ms;
+  if (!waits && !adds_data && !OnlyFrees(session, entry)) verdict.ChargeRow();
   return waits;
 }
 

@@ -67,7 +67,7 @@ def case_a_database_of_65_percent_can_be_overwritten(options, volume):
 
 
 def case_a_database_stays_within_a_small_limit(options, volume):
-    """Overwrites and deletions both take space before a compaction frees any."""
+    """Overwrites, new TTLs and deletions all take space before a compaction frees any."""
     limit = 112 * MEGABYTE
     keys = [key_of(number) for number in range(limit * 3 // 4 // 540)]
     source = random.Random(options.seed)
@@ -77,6 +77,10 @@ def case_a_database_stays_within_a_small_limit(options, volume):
         for chosen in (keys, source.sample(keys, len(keys) // 2)):
             for at in range(0, len(chosen), KEYS_AT_ONCE):
                 store.write({key: source.randbytes(500) for key in chosen[at:at + KEYS_AT_ONCE]})
+        for at in range(0, len(keys), KEYS_AT_ONCE):
+            replies = store.client.pipeline([("EXPIRE", key, 86400)
+                                             for key in keys[at:at + KEYS_AT_ONCE]])
+            expect("EXPIRE is answered %r" % set(replies), set(replies) == {b":1\r\n"})
         deleted = sum(store.must("DEL", *keys[at:at + 1000]) for at in range(0, len(keys), 1000))
     expect("%d of %d keys were deleted" % (deleted, len(keys)), deleted == len(keys))
     # The preallocated space ahead of the AOF does not count for max-disk.

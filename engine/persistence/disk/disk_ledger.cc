@@ -243,14 +243,6 @@ bool DiskLedger::IsExhausted() const {
 // The files of a database cannot come near a `max-disk` that is far above the limit of its volume.
 bool DiskLedger::MayReachOwnLimit() const { return own_limit_ - own_limit_ / 4 <= limit_; }
 
-// After the limit was lowered, the tier may exceed any mark. The work that frees space then still
-// gets the room of one or two ranges.
-uint64_t DiskLedger::HeadroomForCleaning(uint64_t mark) const {
-  const uint64_t beside_tier =
-      in_.usage.tier + in_.kept + workspace_.scale() / (IsOverfull() ? 16 : 24);
-  return ExcessOver(std::max(workspace_.Mark(mark), beside_tier), in_.usage.Committed());
-}
-
 // A deletion takes space in the log, and its tombstone takes about as much again. The grant is
 // never 0, because only further deletions may make a compaction worthwhile.
 uint64_t DiskLedger::ForDeletionsOnVolume() const {
@@ -265,9 +257,12 @@ uint64_t DiskLedger::ForDeletions() const {
   constexpr uint64_t kLeastDeletedPart = 16'384;
   const uint64_t of_reserve = in_.usage.IsTight() ? Floors().Needed() / 8 : DiskUsage::kUnlimited;
   if (!in_.has_tier || !in_.can_reclaim || !MayReachOwnLimit()) return of_reserve;
-  uint64_t room = HeadroomForCleaning(kLowestPaceMark);
-  if (!IsOverfull())
-    room = std::min(room, ExcessOver(workspace_.Mark(kTombstoneMark), in_.usage.tier + in_.kept));
+  // Merged data beyond the limit has its own workspace, so that deleting it is not slow.
+  const uint64_t tier = in_.usage.tier + in_.kept;
+  const uint64_t merged = tier - in_.usage.unmerged;
+  const Workspace space = merged > limit_ ? Workspace(merged, in_.usage.tier, merged) : workspace_;
+  const uint64_t room = std::min(ExcessOver(space.Mark(kLowestPaceMark), in_.usage.Committed()),
+                                 ExcessOver(space.Mark(kTombstoneMark), tier));
   return std::min(of_reserve,
                   std::max({room / 8, limit_ / kLeastDeletedPart, kLeastDeletionBytes}));
 }
@@ -279,10 +274,15 @@ uint64_t DiskLedger::VolumeBesideFloors() const {
 }
 
 // A job gets half of the volume's room, because the checkpoint keeps the tables that the last one
-// has replaced.
+// has replaced. After the limit was lowered, the tier may exceed any mark, and a job then still
+// gets the room of one or two ranges.
 uint64_t DiskLedger::ForJob() const {
   const uint64_t on_volume = VolumeBesideFloors() / 2;
-  return MayReachOwnLimit() ? std::min(on_volume, HeadroomForCleaning(kJobMark)) : on_volume;
+  if (!MayReachOwnLimit()) return on_volume;
+  const uint64_t beside_tier =
+      in_.usage.tier + in_.kept + workspace_.scale() / (IsOverfull() ? 16 : 24);
+  const uint64_t end = std::max(workspace_.Mark(kJobMark), beside_tier);
+  return std::min(on_volume, ExcessOver(end, in_.usage.Committed()));
 }
 
 // The space beyond the limit of the volume belongs to the log and to the rounds.

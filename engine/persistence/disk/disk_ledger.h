@@ -146,7 +146,6 @@ class DiskLedger {
   uint64_t SettledBytes() const;
   uint64_t StayingBytes() const;
   uint64_t VolumeBesideFloors() const;
-  uint64_t HeadroomForCleaning(uint64_t mark) const;
   bool MayReachOwnLimit() const;
   bool IsFarBelowLimit() const;
   bool SpaceWillBeFreed() const;

@@ -200,6 +200,7 @@ void DiskLimit::SetAllowances(const DiskLedger& ledger, uint64_t allowance, bool
   } else if (applies && !core_.loading() && (counts || refuses)) {
     deletion_bound = WriteVerdict::kOnlyBurst;
   }
+  core_.write_verdict().SetRowBytes(ledger.usage().row_bytes);
   core_.write_verdict().AdmitUpTo(counts ? bound : WriteVerdict::kAnyBytes, deletion_bound,
                                   ledger.ForDeletions(), pacer_.reserved());
 }

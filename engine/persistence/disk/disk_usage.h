@@ -32,6 +32,7 @@ struct DiskUsage {
   uint64_t spilled = 0;        // This part of `tier` is the spill log, which a flush copies.
   uint64_t compacting = 0;     // The running compactions write at most so much.
   uint64_t largest_table = 0;  // This is the size of the largest table of the live tier.
+  uint64_t row_bytes = 0;      // This is the mean size of a merged row.
   uint64_t merge_speed = 0;    // The recent merges have read so many bytes a second.
   uint64_t preallocated = 0;   // These zeros lie ahead of the log, and are not part of `total`.
   uint64_t retained = 0;       // Nor is this rest of a node's Raft directory.

@@ -40,6 +40,15 @@ TEST(WriteVerdict, DeletionsWithOnlyABurstLeaveTheWritersTheirBytes) {
   EXPECT_EQ(verdict.admitted_bytes(), 100U);
 }
 
+TEST(WriteVerdict, ARewrittenRowUsesUpTheBurst) {
+  WriteVerdict verdict;
+  verdict.SetRowBytes(1000);
+  verdict.AdmitUpTo(100, WriteVerdict::kOnlyBurst, 500);
+  EXPECT_TRUE(verdict.TryAdmit(10, false));
+  verdict.ChargeRow();
+  EXPECT_FALSE(verdict.TryAdmit(10, false));
+}
+
 TEST(WriteVerdict, AWriteGetsMoreOfTheReservedBytesTheLongerItHasWaited) {
   WriteVerdict verdict;
   verdict.AdmitUpTo(1000, 1000, 1000, /*reserved=*/600);

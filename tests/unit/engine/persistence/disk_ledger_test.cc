@@ -247,6 +247,8 @@ TEST(DiskLedger, DeletionsAreSlowedAtMaxDiskButKeepRoomAfterItWasLowered) {
   EXPECT_LT(DiskLedger(Database(960, 200, 0)).ForDeletions(), kMb);
   EXPECT_NEAR(DiskLedger(Database(800, 0, 210)).ForDeletions(), 0.6 * kMb, 0.1 * kMb);
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForDeletions(), 20 * kPart);
+  // Outdated rows do not raise the marks, or commands such as EXPIRE could add them without end.
+  EXPECT_LT(DiskLedger(Database(1300, 350, 0)).ForDeletions(), kMb);
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForJob(), 180 * kPart);
 }
 

@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
-"""Shows that the simulation of disk space notices each rule of the ledger when it is left out.
+"""Shows that the simulation of disk space notices when a main rule of the ledger is left out.
 
 For each rule, this compiles the simulation with a changed copy of the source that enforces it. The
 simulation must then report the harm that the rule prevents. It needs no build directory.
+
+The simulation does not notice the claim of a waiting job, or the larger workspace of data that must
+stay. disk_ledger_test.cc checks those two.
 """
 import argparse
 import os
@@ -14,8 +17,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[4]
 LEDGER = "engine/persistence/disk/disk_ledger.cc"
-WORKSPACE = "engine/persistence/disk/workspace.cc"
-SOURCES = [LEDGER, WORKSPACE, "engine/persistence/disk/reserve_plan.cc",
+SOURCES = [LEDGER, "engine/persistence/disk/workspace.cc",
+           "engine/persistence/disk/reserve_plan.cc",
            "engine/persistence/disk/writer_pacer.cc", "engine/persistence/disk/hold_timeout.cc",
            "tests/unit/engine/persistence/disk_control_simulation_test.cc"]
 SEEDS_OF_A_RUN = 100
@@ -37,18 +40,13 @@ MISTAKES = [
     Mistake("The volume sets no limit", NO_SPACE,
             "return std::max<uint64_t>(ExcessOver(usage.total + usage.released",
             "return std::max<uint64_t>(ExcessOver(kept_free + usage.total + usage.released"),
-    Mistake("A cache may fill all that its volume leaves", "A full cache",
+    Mistake("A cache may fill all that its volume leaves", LOST_KEYS,
             "return std::max<uint64_t>(LargestLimitWithin(volume_limit), 1);",
             "return volume_limit + volume_limit / 6;"),
-    Mistake("Data that must stay gets no more room", STALL,
-            "hundred_units_(HundredUnits(limit, staying_bytes))",
-            "hundred_units_(HundredUnits(limit, 0))", WORKSPACE),
     Mistake("Admitted writes and running jobs do not count", EXCESS,
             "in_.usage.Committed() + other_bytes", "in_.usage.total + other_bytes"),
     Mistake("A job does not wait for room", EXCESS,
-            "std::min(on_volume, HeadroomForCleaning(kJobMark))", "on_volume"),
-    Mistake("Writers take the room of a waiting job", STARVED,
-            "FilesHeadroom(in_.claimed + in_.usage.released)", "FilesHeadroom(in_.usage.released)"),
+            "if (!MayReachOwnLimit()) return on_volume;", "return on_volume;"),
     Mistake("Writers are not paced by the files", EXCESS,
             "std::min({files.Pace(), tier.Pace(),", "std::min({tier.Pace(),"),
     Mistake("Writers are not paced by the tier", EXCESS,
@@ -69,7 +67,7 @@ MISTAKES = [
             "in_.drops ? MostFileBytes(std::min(used + used / 3, MaxDiskOf(in_))) : used", "used"),
     Mistake("Writers that lack room cause no snapshot", STALL,
             "if (files.left <= files.band / 3 &&", "if (false &&"),
-    Mistake("Steps begin only at the limit", STALL,
+    Mistake("Steps begin only at the limit", EXCESS,
             "in_.usage.tier > PercentOf(TierCapacity(), Workspace::kBeginPercent) &&",
             "in_.usage.tier > TierCapacity() &&"),
 ]

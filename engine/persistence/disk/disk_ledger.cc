@@ -124,7 +124,7 @@ bool DiskLedger::SpaceWillBeFreed() const {
 // with the square of the room, from a speed that does not depend on the size of the store.
 uint64_t DiskLedger::Headroom::Pace() const {
   constexpr double kFullPaceBytes = 160e6;
-  constexpr double kMostTimesRoom = 3;
+  constexpr double kMostTimesRoom = 8;
   const auto bytes = static_cast<double>(left);
   const double share = std::min(bytes / static_cast<double>(band + 1), 1.0);
   return static_cast<uint64_t>(std::min(kFullPaceBytes * share * share, kMostTimesRoom * bytes));
@@ -219,7 +219,9 @@ DiskLedger::WriteGrant DiskLedger::ForWriters() const {
     return {DiskAdmission::kOpen, std::max(room / 4, kLeastGrantBytes)};
   }
   const uint64_t pace = std::min({files.Pace(), tier.Pace(), backlog.Pace(), for_data});
-  return {DiskAdmission::kSlowed, std::max(pace, LowestPace(files))};
+  const uint64_t lowest = LowestPace(files);
+  return {DiskAdmission::kSlowed, std::max(pace, lowest),
+          std::max(std::min(files.left, tier.left) / 3, lowest)};
 }
 
 uint64_t DiskLedger::ForWritersOnVolume() const {

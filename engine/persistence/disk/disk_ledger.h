@@ -45,6 +45,7 @@ class DiskLedger {
   struct WriteGrant {
     DiskAdmission admission = DiskAdmission::kOpen;
     uint64_t bytes = UINT64_MAX;
+    uint64_t largest_step = UINT64_MAX;  // Slowed writers get at most so much at once.
   };
 
   explicit DiskLedger(const Inputs& inputs);

@@ -157,7 +157,7 @@ void DiskLimit::Follow() {
   failing_since_ = TierWritesFail() ? std::optional(failing_since_.value_or(now)) : std::nullopt;
   const DiskLedger ledger(InputsLocked());
   const DiskUsage& usage = ledger.usage();
-  auto [admission, granted_bytes] = ledger.ForWriters();
+  auto [admission, granted_bytes, largest_step] = ledger.ForWriters();
   if (suspensions_ > 0) admission = DiskAdmission::kOpen;
   if (timeout_.Expired(admission, usage, meter_->finished_jobs(), now))
     admission = DiskAdmission::kRefused;
@@ -174,7 +174,9 @@ void DiskLimit::Follow() {
   verdict.Set(WriteVerdict::kNoRoom, max_disk_refuses);
   verdict.Set(WriteVerdict::kVolumeIsFull, volume_refuses);
   verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && ledger.IsExhausted());
-  SetAllowances(ledger, pacer_.Allowance(admission, granted_bytes, usage.admitted, now), refuses);
+  SetAllowances(ledger,
+                pacer_.Allowance(admission, granted_bytes, usage.admitted, now, largest_step),
+                refuses);
   if (tier_ == nullptr) return;
   if (aof::LogFront* log = core_.log().active()) log->BoundPreallocation(ledger.ForPreallocation());
   tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);

@@ -8,7 +8,7 @@
 namespace holdfast {
 
 uint64_t WriterPacer::Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted,
-                                Time now) {
+                                Time now, uint64_t largest_step) {
   // The allowance of a large limit would slow nobody.
   constexpr uint64_t kMostPacedAllowanceBytes = uint64_t{64} << 20;
   // Credit that is not used does not pile up beyond what this time earns.
@@ -23,7 +23,9 @@ uint64_t WriterPacer::Allowance(DiskAdmission admission, uint64_t allowance, uin
       std::chrono::duration_cast<std::chrono::microseconds>(now - std::exchange(last_call_, now));
   const bool is_open = admission == DiskAdmission::kOpen;
   const auto paced = static_cast<int64_t>(std::min(allowance, kMostPacedAllowanceBytes));
-  const int64_t most = paced * kLongestStep / kTimePerAllowance;
+  const int64_t most =
+      std::min(paced * kLongestStep / kTimePerAllowance,
+               static_cast<int64_t>(std::min(largest_step, kMostPacedAllowanceBytes)));
   if (std::exchange(was_open_, is_open)) {
     credit_bytes_ = most;  // Writers that are slower than the pace then never wait.
     last_credit_ = now;

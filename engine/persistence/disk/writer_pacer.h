@@ -17,8 +17,10 @@ class WriterPacer {
   using Time = std::chrono::steady_clock::time_point;
 
   // Returns the bytes that may be admitted beyond `admitted`, which is DiskUsage::admitted. It is
-  // called for every admission, and the result is never more than `allowance`.
-  uint64_t Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted, Time now);
+  // called for every admission, and the result is never more than `allowance`. For slowed writers,
+  // it is also at most `largest_step`.
+  uint64_t Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted, Time now,
+                     uint64_t largest_step = UINT64_MAX);
   // So much of the credit is kept for the writers that have waited longest.
   uint64_t reserved() const { return reserved_; }
 

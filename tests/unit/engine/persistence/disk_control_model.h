@@ -281,9 +281,9 @@ class DiskControlModel {
     seen_.admission = grant.admission;
     if (timeout_.Expired(seen_.admission, usage_, jobs_, now))
       seen_.admission = DiskAdmission::kRefused;
-    bound_ =
-        static_cast<double>(usage_.admitted) +
-        static_cast<double>(pacer_.Allowance(seen_.admission, grant.bytes, usage_.admitted, now));
+    bound_ = static_cast<double>(usage_.admitted) +
+             static_cast<double>(pacer_.Allowance(seen_.admission, grant.bytes, usage_.admitted,
+                                                  now, grant.largest_step));
     deletion_bound_ = bound_ + static_cast<double>(ledger.ForDeletionsOnVolume());
     deletion_burst_ = static_cast<double>(ledger.ForDeletions());
     holds_deletions_ = (in_round_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();

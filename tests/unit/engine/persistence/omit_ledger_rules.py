@@ -52,7 +52,7 @@ MISTAKES = [
     Mistake("Writers are not paced by the tier", EXCESS,
             "in_.evicts_in_steps || CompactionDue() ? TierHeadroom() : Headroom()", "Headroom()"),
     Mistake("Writers have no lowest pace", STALL,
-            "std::max(pace, LowestPace(files))", "pace"),
+            "lowest = LowestPace(files);", "lowest = 0;"),
     Mistake("Writers never stop", TOO_MUCH_DATA, "if (WritersMustStop())", "if (false)"),
     Mistake("Writes are granted beyond the limit of the data", TOO_MUCH_DATA,
             "in_.drops ? UINT64_MAX : ExcessOver(limit_, DataBytes())", "UINT64_MAX"),

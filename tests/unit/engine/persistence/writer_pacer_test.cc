@@ -43,6 +43,12 @@ class WriterPacerTest : public testing::Test {
   uint64_t admitted_ = 0;
 };
 
+TEST_F(WriterPacerTest, CreditDoesNotPileUpBeyondTheLargestStep) {
+  now_ += std::chrono::seconds(2);
+  EXPECT_EQ(pacer_.Allowance(DiskAdmission::kSlowed, kAllowance, admitted_, now_, 50'000), 50'000U);
+  EXPECT_EQ(pacer_.reserved(), 25'000U);
+}
+
 TEST_F(WriterPacerTest, SmallCommandsAdvanceInEveryStep) {
   EXPECT_EQ(LongestWaitMs(8000), kStepMs);
   EXPECT_EQ(admitted_, kMostCredit + 10'000'000);

@@ -172,7 +172,8 @@ def measure(name: str, arguments: argparse.Namespace) -> list[list[str]]:
             progress(f"{name}: round {number + 1} of {ROUNDS}")
             for build in in_turn(stores, number):
                 stores[build].write(1 / ROUNDS)
-        return [[name, *store.row()] for store in stores.values()]
+        rows = [[name, *store.row()] for store in stores.values()]
+    return rows
 
 
 def parse_arguments() -> argparse.Namespace:

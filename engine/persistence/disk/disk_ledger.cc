@@ -87,9 +87,9 @@ uint64_t DiskLedger::SettledBytes() const {
   return in_.usage.tier + in_.usage.outside + in_.usage.pending;
 }
 
-// A cache of rounds keeps its merged data too, because only new writes make its next round due.
 uint64_t DiskLedger::StayingBytes() const {
-  return in_.kept + (in_.evicts_in_steps ? LeastLiveBytes() : in_.usage.tier - in_.usage.unmerged);
+  const bool can_delete = in_.drops && in_.can_drop;
+  return in_.kept + (can_delete ? LeastLiveBytes() : in_.usage.tier - in_.usage.unmerged);
 }
 
 bool DiskLedger::IsFarBelowLimit() const {

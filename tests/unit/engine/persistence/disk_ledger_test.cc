@@ -155,6 +155,13 @@ TEST(DiskLedger, WritersAreNotSlowedWhileNothingCanBeFreed) {
   EXPECT_EQ(AdmissionOf(failing), kOpen);
 }
 
+TEST(DiskLedger, OnlyACacheThatCannotDeleteGetsMoreThanItsLimit) {
+  Inputs cache = CacheOfRounds(900, 0, 130);
+  EXPECT_EQ(AdmissionOf(cache), kHeld);
+  cache.can_drop = false;
+  EXPECT_EQ(AdmissionOf(cache), kOpen);
+}
+
 TEST(DiskLedger, WorkThatIsStillToBeWrittenCountsInAdvance) {
   for (const auto bytes : {&DiskUsage::pending, &DiskUsage::spilled, &DiskUsage::compacting}) {
     Inputs cache = CacheOfSteps(850, 50);

@@ -347,7 +347,7 @@ def case_small_stream_outlasts_a_full_volume(binary, _folder):
     with contextlib.closing(volume), \
             ServerProcess(binary, flags, volume.path, tls=False) as primary, \
             ServerProcess(binary, NO_LOG, tls=False) as replica:
-        fill(primary, 64)
+        fill(primary, 128)
         with StallingProxy(replica, primary) as proxy:
             write(primary, 6)
             await_spooled(primary, 1)

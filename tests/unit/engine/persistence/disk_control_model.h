@@ -380,8 +380,9 @@ class DiskControlModel {
       Rewrite(rows_, bytes, bytes);
       newest_ -= bytes;
       left -= bytes;
-      for (double pushed = 0; pushed < bytes; pushed += Range() / 2) {
-        const double part = std::min(bytes - pushed, Range() / 2);
+      for (double unpushed = bytes; unpushed > 0;) {
+        const double part = std::min(unpushed, Range() / 2);
+        unpushed -= part;
         if (MakeRoom(part) == 0) return;
         Rewrite(rows_, part, part);
       }

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdlib>
@@ -89,7 +90,9 @@ class OpenStores {
     HF_CHECK(std::atexit(AtExit) == 0);
   }
 
-  static void AtExit() { OfProcess().CloseAll(); }
+  static void AtExit() {
+    if (!OfProcess().CloseAll()) KeepRocksDbUntilExitEnds();
+  }
   // The analysis cannot follow a lock from one handler to the next.
   static void BeforeFork() HF_THREAD_ANNOTATION(no_thread_safety_analysis) {
     OfProcess().mutex_.Lock();
@@ -108,7 +111,8 @@ class OpenStores {
     return MakeError(ErrorCode::kUnavailable, "the process is exiting");
   }
 
-  void CloseAll() HF_EXCLUDES(mutex_) {
+  // Returns false if a store stays open.
+  bool CloseAll() HF_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
     exiting_ = true;
     const std::vector<std::shared_ptr<Entry>> entries = entries_;
@@ -125,6 +129,9 @@ class OpenStores {
     // These opens fail when they try to register, and then close their stores themselves.
     while (opens_in_progress_ > 0 && std::chrono::steady_clock::now() < deadline)
       changed_.WaitUntil(mutex_, deadline);
+    return opens_in_progress_ == 0 && std::ranges::all_of(entries, [](const auto& entry) {
+             return entry->phase == Phase::kClosed;
+           });
   }
   // Saving takes as long as it needs, unless it may be waiting for the calling thread.
   bool AwaitClosed(const Entry& entry, std::chrono::steady_clock::time_point deadline)

@@ -1,8 +1,12 @@
 #include "engine/embed/library_cleanup.h"
 
+#include <cxxabi.h>
 #include <pthread.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <cstdio>
 #include <memory>
 #include <new>
 #include <optional>
@@ -75,7 +79,23 @@ int CreateLateKey(pthread_key_t* key, CleanupFunction destructor) {
   return error;
 }
 
+void EndProcess(int status, void* /*argument*/) {
+  std::fflush(nullptr);
+  _exit(status);
+}
+
+// Replaces __cxa_finalize, which destroys the static objects of a library. Their destructors stay
+// registered, so exit() would run them after the last library. A newer handler runs before them.
+void SkipStaticDestructors(void* library) {
+  if (on_exit(EndProcess, nullptr) != 0) abi::__cxa_finalize(library);
+}
+
 }  // namespace
+
+void KeepRocksDbUntilExitEnds() {
+  if (const std::optional<LoadedObject> rocksdb = LoadedObject::LibraryWith("rocksdb_open"))
+    rocksdb->Redirect("__cxa_finalize", reinterpret_cast<void*>(SkipStaticDestructors));
+}
 
 void RedirectLibraryCleanup() {
   if (const std::optional<LoadedObject> openssl = LoadedObject::LibraryWith("OPENSSL_cleanup")) {

@@ -11,7 +11,7 @@
 // not safe: RocksDB's wait for threads that a forked child does not have, and they free the main
 // thread's data a second time after pthread_exit.
 //
-// The state belongs to the process. exit_registration.cc calls the function once. If a process has
+// The state belongs to the process. exit_registration.cc calls each function once. If a process has
 // several copies of Holdfast, the calls stay redirected to the first one.
 #pragma once
 
@@ -20,5 +20,9 @@ namespace holdfast {
 // Discards the exit handlers that the libraries register from now on. It also moves RocksDB's
 // cleanup of an ending thread behind the program's thread-local destructors.
 void RedirectLibraryCleanup();
+
+// Call it from an exit handler if a store's threads go on running. The objects that RocksDB created
+// when it was loaded are then not destroyed either, unless dlopen has loaded it.
+void KeepRocksDbUntilExitEnds();
 
 }  // namespace holdfast

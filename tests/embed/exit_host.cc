@@ -233,6 +233,24 @@ void KeepBusy() {
   ReadAll();
 }
 
+// exit() flushes this stream after all of its handlers. The store's threads get time to run then.
+void DelayEndOfExit() {
+  const auto write = [](void*, const char*, size_t size) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1200));
+    return static_cast<ssize_t>(size);
+  };
+  FILE* stream = fopencookie(nullptr, "w", {.read = {}, .write = write, .seek = {}, .close = {}});
+  Require(stream != nullptr && std::fputc('x', stream) != EOF, "fopencookie");
+}
+
+void ExitInCommand() {
+  Fill();
+  DelayEndOfExit();
+  logger_exits = true;
+  Run(session, {"EVAL", "redis.log(3, 'x')", "0"});
+  Require(false, "the logger ends the process");
+}
+
 // A logger blocks like this if it needs a lock that the exiting thread holds.
 void BlockLogger() {
   Fill();
@@ -336,8 +354,7 @@ constexpr Mode kModes[] = {
     {"exit_in_other_thread",
      [] { Fill(); global.finally.action = UseAndClose; std::thread(Exit).join(); }},
     {"left_open", [] { Fill(); KeepBusy(); }},
-    {"exit_in_command",
-     [] { Fill(); logger_exits = true; Run(session, {"EVAL", "redis.log(3, 'x')", "0"}); _exit(1); }},
+    {"exit_in_command", ExitInCommand},
     {"exit_on_shutdown", [] { Fill(); SendToListener("SHUTDOWN\r\n", ""); pause(); }},
     {"blocked_logger", BlockLogger},
     {"exit_while_closing", ExitWhileClosing},

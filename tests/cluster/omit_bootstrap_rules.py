@@ -5,14 +5,16 @@ For each rule, this compiles the simulation with a changed copy of the source th
 simulation must then report the harm that the rule prevents. It needs no build directory.
 """
 import argparse
-import os
 import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from harness.changed_program import ChangedProgram  # noqa: E402
+
 DECISIONS = "server/cluster/bootstrap/bootstrap.cc"
 VOTERS = "server/cluster/raft/initial_voters.cc"
 SOURCES = [DECISIONS, VOTERS, "server/cluster/node/initial_group.cc",
@@ -65,23 +67,9 @@ MISTAKES = [
 ]
 
 
-def compile_source(source: Path, output: Path) -> Path:
-    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O1", "-w", "-DFMT_SHARED",
-                    f"-I{ROOT}", f"-I{ROOT}/engine/include", "-c", source, "-o", output],
-                   check=True)
-    return output
-
-
-def first_harm(mistake: Mistake, objects: dict[str, Path], scratch: Path, seeds: int) -> str:
-    text = (ROOT / mistake.path).read_text()
-    if text.count(mistake.old) != 1:
-        sys.exit(f"{mistake.path} does not have this text exactly once: {mistake.old}")
-    changed = scratch / "changed.cc"
-    changed.write_text(text.replace(mistake.old, mistake.new))
-    linked = objects | {mistake.path: compile_source(changed, scratch / "changed.o")}
-    subprocess.run([os.environ.get("CXX", "c++"), *linked.values(), "-lfmt", "-lisal", "-o",
-                    scratch / "simulation"], check=True)
-    with subprocess.Popen([scratch / "simulation", str(seeds)], text=True,
+def first_harm(mistake: Mistake, program: ChangedProgram, seeds: int) -> str:
+    changed = program.build(mistake.path, mistake.old, mistake.new)
+    with subprocess.Popen([changed, str(seeds)], text=True,
                           stdout=subprocess.PIPE) as simulation:
         assert simulation.stdout is not None
         found = next((line.strip() for line in simulation.stdout if mistake.harm in line), "")
@@ -97,13 +85,11 @@ def main() -> int:
     arguments = parser.parse_args()
     missed = 0
     with tempfile.TemporaryDirectory() as folder:
-        scratch = Path(folder)
-        objects = {path: compile_source(ROOT / path, scratch / f"{number}.o")
-                   for number, path in enumerate(SOURCES)}
+        program = ChangedProgram(SOURCES, ["fmt", "isal"], Path(folder))
         for mistake in MISTAKES:
             if arguments.rule and mistake.rule not in arguments.rule:
                 continue
-            harm = first_harm(mistake, objects, scratch, arguments.seeds)
+            harm = first_harm(mistake, program, arguments.seeds)
             print(f"{mistake.rule}: {mistake.words}.\n  {harm or 'NOT NOTICED'}", flush=True)
             missed += not harm
     return 1 if missed else 0

@@ -106,6 +106,15 @@ add_executable(holdfast-server ${hot_objects} main.cc allocator.cc backtrace.cc 
 holdfast_join(holdfast-server)
 target_link_libraries(holdfast-server PRIVATE holdfast_cluster holdfast_monitor holdfast_process
                                               fmt::fmt)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_library(holdfast_rocksdb_hash OBJECT avx2_hash.cc rocksdb_hash.cc)
+  set_source_files_properties(avx2_hash.cc PROPERTIES COMPILE_OPTIONS -mavx2)
+  target_compile_definitions(holdfast_rocksdb_hash PRIVATE XXH_INLINE_ALL
+                             $<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS=1>)
+  target_include_directories(holdfast_rocksdb_hash PRIVATE ${PROJECT_SOURCE_DIR})
+  target_include_directories(holdfast_rocksdb_hash SYSTEM PRIVATE ${HOLDFAST_XXHASH_INCLUDE_DIR})
+  target_link_libraries(holdfast-server PRIVATE holdfast_rocksdb_hash)
+endif()
 # The server alone brings its own allocator; an embedder keeps the host program's malloc.
 if(NOT HOLDFAST_SANITIZE)
   target_link_libraries(holdfast-server PRIVATE ${JEMALLOC_LIBRARY} ${CMAKE_DL_LIBS})

@@ -430,7 +430,7 @@ THIRD_PARTY = (
     ThirdParty("ISA-L", r"isa-l(\.h|/.*)", ("aof", "memtable"), True),
     ThirdParty("LZF", r"liblzf/lzf\.h", ("memtable",), True),
     ThirdParty("zstd and LZ4", r"(zstd|zstd_errors|zdict|lz4)\.h", ("snapshot",), True),
-    ThirdParty("xxHash", r"xxhash\.h", ("engine/commands/*", "snapshot"), True),
+    ThirdParty("xxHash", r"xxhash\.h", ("engine/commands/*", "server", "snapshot"), True),
     ThirdParty("the allocator", r"malloc\.h", ("memtable",), True),
     ThirdParty("fmt", r"fmt/.*", (ANY,), True),
     # result.h includes this missing file to stop a compiler that runs with an older standard.
@@ -438,7 +438,7 @@ THIRD_PARTY = (
     ThirdParty("GoogleTest", r"(gtest|gmock)/.*", CHECKING),
     ThirdParty("Google Benchmark", r"benchmark/.*", CHECKING),
     ThirdParty("LMDB and SQLite", r"(lmdb|sqlite3)\.h", ("bench",)),
-    ThirdParty("the dynamic linker", r"(dlfcn|link|unwind)\.h", ("engine/module", "engine/embed", "server", "server/cluster/raft"), True),
+    ThirdParty("the dynamic linker", r"(cxxabi|dlfcn|link|unwind)\.h", ("engine/module", "engine/embed", "server", "server/cluster/raft"), True),
     ThirdParty("libraft", r"raft\.h", ("server/cluster/raft",), True),
     ThirdParty(
         "POSIX",

@@ -32,7 +32,9 @@ highest rate. It then gets half of that rate for ten equal periods, each of whic
 table. With --rate, it gets that rate instead, and the round is left out. The clients follow a fixed
 schedule, and the time by which the server has put one behind counts toward its next wait, so a
 stall is not hidden. A period lasts until all of its requests are answered, and the clients connect
-anew for the next one. The load kill has no steady run.
+anew for the next one. The load kill has no steady run. With --backup-and-replica, Holdfast writes a
+backup in the third period. From the fifth period on, it has a new replica, which must have caught
+up after the last one.
 """
 
 import argparse
@@ -51,6 +53,7 @@ from statistics import median
 from typing import NamedTuple
 
 from beyond.disk_use import DiskUse
+from beyond.operations import Operations
 from beyond.report import MB, progress
 from beyond.server import (BASELINE, HOLDFAST, KVROCKS, Counters, Server, check_page_cache_limit,
                            flags_of)
@@ -262,12 +265,15 @@ class CacheServer(Server):
         """Prints a row of the table after each period."""
         self.log(f"the steady run sends {rate:,} requests a second")
         self.peak_disk_bytes = 0  # The peak of the unpaced load would hide a slow growth.
-        with self.turn():
+        wanted = self.arguments.backup_and_replica and self.name in (HOLDFAST, BASELINE)
+        with self.turn(), Operations(self.process, self.arguments.dir, wanted) as operations:
             if self.load.short_ttl:  # The number of keys that have not expired depends on the rate.
                 self.send_requests(self.arguments.short_ttl, rate=rate)
             for period in range(1, STEADY_PERIODS + 1):
                 before = self.counters()
-                result = self.send_requests(self.arguments.steady * 60 / STEADY_PERIODS, rate=rate)
+                with operations.beside(period):
+                    result = self.send_requests(self.arguments.steady * 60 / STEADY_PERIODS,
+                                                rate=rate)
                 print_row([self.load.title, self.name, str(period), f"{rate:,}",
                            *self.period_cells(result, self.counters().since(before))])
 
@@ -347,6 +353,8 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--steady", type=float, metavar="MINUTES",
                         help="runs each server for so long at half of its highest rate, instead "
                         "of the rounds")
+    parser.add_argument("--backup-and-replica", action="store_true",
+                        help="takes a backup and adds a replica during --steady")
     parser.add_argument("--rate", type=int, metavar="N",
                         help="the requests a second of --steady (default: half of the highest)")
     parser.add_argument("--warm-up-seconds", type=float, default=1800,
@@ -381,6 +389,8 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--steady must be a positive number of minutes")
     if arguments.rate is not None and (arguments.rate <= 0 or not arguments.steady):
         parser.error("--rate must be positive, and needs --steady")
+    if arguments.backup_and_replica and not arguments.steady:
+        parser.error("--backup-and-replica needs --steady")
     if arguments.steady and any(LOADS[name].kill for name in arguments.only or []):
         parser.error("--steady cannot run the load kill")
     if arguments.scale < SMALLEST_SCALE:

@@ -41,8 +41,14 @@ std::string_view WriteVerdict::Refusal(const Effects& command) const {
 void WriteVerdict::AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst,
                              uint64_t reserved) {
   reserved_.store(reserved, std::memory_order_relaxed);
-  deletion_burst_.store(deletion_burst, std::memory_order_relaxed);
-  deletion_burst_used_.store(0, std::memory_order_relaxed);
+  constexpr uint64_t kMostOwedBursts = 16;
+  const uint64_t last_burst = deletion_burst_.exchange(deletion_burst, std::memory_order_relaxed);
+  const uint64_t used = deletion_burst_used();
+  const uint64_t owed = used - std::min(used, last_burst);
+  dirtied_bytes_.store(admitted_bytes(), std::memory_order_relaxed);
+  deletion_burst_used_.store(
+      owed / kMostOwedBursts < last_burst ? owed : kMostOwedBursts * last_burst,
+      std::memory_order_relaxed);
   deletion_bound_.store(deletion_bytes, std::memory_order_relaxed);
   bound_.store(std::min(bytes, deletion_bytes), std::memory_order_relaxed);
 }
@@ -59,10 +65,22 @@ bool WriteVerdict::TryAdmit(uint64_t bytes, bool adds_data, int64_t waited_ms) {
   if (!adds_data) {
     if (deletion_burst_used() >= deletion_burst_.load(std::memory_order_relaxed)) return false;
     deletion_burst_used_.fetch_add(bytes, std::memory_order_relaxed);
-    if (bound == kOnlyBurst) return true;
+    if (bound == kNoSharedBound) return true;
   }
   admitted_bytes_.fetch_add(bytes, std::memory_order_relaxed);
   return true;
+}
+
+void WriteVerdict::ChargeDirtied(uint64_t bytes, bool adds_data) {
+  if (bytes == 0) return;
+  if (!adds_data) {
+    deletion_burst_used_.fetch_add(bytes, std::memory_order_relaxed);
+    return;
+  }
+  const uint64_t dirtied = dirtied_bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
+  for (uint64_t admitted = admitted_bytes(); admitted < dirtied;) {
+    if (admitted_bytes_.compare_exchange_weak(admitted, dirtied, std::memory_order_relaxed)) return;
+  }
 }
 
 void WriteVerdict::Set(Reason reason, bool holds) {

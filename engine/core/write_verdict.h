@@ -60,25 +60,23 @@ class WriteVerdict {
   // Near a disk limit, writes are counted, and wait for the next measurement of the disk when their
   // bytes have reached a bound. The bound for deletions and other writes that add no data is the
   // higher one, but they also wait once they have taken `deletion_burst` bytes since this call.
+  // What they took beyond their last burst counts again, up to 16 times that burst.
   //
   // The last `reserved` bytes below the first bound are for writes that have waited. The longer one
   // has waited, the more of them it may use, so that no thread's clients starve.
   static constexpr uint64_t kAnyBytes = UINT64_MAX;
   // With this bound, deletions have only their burst, and do not count among the admitted bytes.
-  static constexpr uint64_t kOnlyBurst = kAnyBytes - 1;
+  static constexpr uint64_t kNoSharedBound = kAnyBytes - 1;
   static constexpr int64_t kWaitForAllReservedMs = 1000;
   void AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst,
                  uint64_t reserved = 0);
   bool CountsBytes() const { return bound_.load(std::memory_order_relaxed) != kAnyBytes; }
   // Counts a command, or returns false if it has to wait.
   bool TryAdmit(uint64_t bytes, bool adds_data, int64_t waited_ms = kWaitForAllReservedMs);
-  // A command such as EXPIRE logs little, but makes the tier write its key again. Call this after
-  // it was admitted. It charges the size of a typical row to the burst.
-  void ChargeRow() {
-    deletion_burst_used_.fetch_add(row_bytes_.load(std::memory_order_relaxed),
-                                   std::memory_order_relaxed);
-  }
-  void SetRowBytes(uint64_t bytes) { row_bytes_.store(bytes, std::memory_order_relaxed); }
+  // Counts what earlier commands have dirtied (engine/keyspace/dirtied_bytes.h). Call it after a
+  // command was admitted, so that one of each kind can run after each measurement. Commands that
+  // add data count with the larger of their logged and their dirtied bytes since AdmitUpTo.
+  void ChargeDirtied(uint64_t bytes, bool adds_data);
   uint64_t admitted_bytes() const { return admitted_bytes_.load(std::memory_order_relaxed); }
   uint64_t deletion_burst_used() const {
     return deletion_burst_used_.load(std::memory_order_relaxed);
@@ -89,9 +87,9 @@ class WriteVerdict {
   std::atomic<uint64_t> bound_{kAnyBytes};
   std::atomic<uint64_t> deletion_bound_{kAnyBytes};
   std::atomic<uint64_t> deletion_burst_{0};
-  std::atomic<uint64_t> row_bytes_{0};
   std::atomic<uint64_t> reserved_{0};
   alignas(64) std::atomic<uint64_t> admitted_bytes_{0};
+  std::atomic<uint64_t> dirtied_bytes_{0};  // AdmitUpTo sets it to `admitted_bytes_`.
   std::atomic<uint64_t> deletion_burst_used_{0};
 };
 

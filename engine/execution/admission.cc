@@ -100,7 +100,7 @@ bool MustWaitForDisk(ThreadState& thread, Session& session, const PreparedComman
   WriteVerdict& verdict = thread.core.write_verdict();
   const bool waits = !verdict.TryAdmit(BytesToLog(session, command), adds_data, now_ms - since_ms);
   if (waits) session.disk_wait_since_ms = since_ms;
-  if (!waits && !adds_data && !OnlyFrees(session, entry)) verdict.ChargeRow();
+  if (!waits) verdict.ChargeDirtied(thread.core.keyspace().dirtied_bytes().Take(), adds_data);
   return waits;
 }
 

@@ -227,14 +227,15 @@ KeyAccess::Place KeyAccess::Prepare(const KeyHandle& key, Entry* existing) {
     CountPartial(key, false);
   CutWalk::BeforeChange(shard, key.database, *existing);
   const bool cold = existing->Has(memtable::kCold);
-  if (cold && !existing->Has(memtable::kDirty)) [[unlikely]] {
+  const bool is_clean = cold && !existing->Has(memtable::kDirty);
+  if (is_clean) [[unlikely]] {
     CountClean(key, *existing, false);
     if (!overwrites_) {
       shard.residency->NoteNeeded();
       shard.residency->NoteNeededBytes(existing->AllocatedBytes());
     }
   }
-  return {.table = table, .entry = existing, .cold = cold};
+  return {.table = table, .entry = existing, .cold = cold, .was_clean = is_clean};
 }
 
 // ... and ends here. A new entry is born in the current epoch. A write renews the clock even for a
@@ -248,6 +249,13 @@ Entry* KeyAccess::Changed(const KeyHandle& key, Entry* entry, const Place& place
     if (place.unknown) {
       entry->Mark(memtable::kUnknown, true);
       ++key.shard->residency->cold(key.database).unknown;
+    }
+  }
+  if (DirtiedBytes& dirtied = keyspace_.dirtied_bytes(); dirtied.is_on()) {
+    if (place.was_clean && !overwrites_) {
+      dirtied.AddChangedValue(entry->AllocatedBytes());
+    } else if (place.created || place.was_clean) {
+      dirtied.AddNewValue(entry->AllocatedBytes());
     }
   }
   if (place.created) {

@@ -191,6 +191,7 @@ class KeyAccess {
     bool created = false;              // as far as anybody can see, there was no such key in memory
     bool cold = false;                 // there is, or may be, a cold copy
     bool unknown = false;              // the latter
+    bool was_clean = false;            // The tier had the entry as it was.
   };
   memtable::Entry* Find(const KeyHandle& key);
   memtable::Entry* FindKnown(const KeyHandle& key);

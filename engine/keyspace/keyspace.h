@@ -16,6 +16,7 @@
 #include "engine/keyspace/cache_advice.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/defrag_counters.h"
+#include "engine/keyspace/dirtied_bytes.h"
 #include "engine/keyspace/exact_counts.h"
 #include "engine/keyspace/paging.h"
 #include "engine/keyspace/read_ahead_allowance.h"
@@ -68,6 +69,7 @@ class Keyspace {
   eviction::AdaptivePolicy& adaptive() { return *adaptive_; }
   Paging& paging() { return paging_; }
   DefragCounters& defrag() { return defrag_; }
+  DirtiedBytes& dirtied_bytes() { return dirtied_bytes_; }
   WriteBack& write_back() { return write_back_; }
   ExactCounts& exact_counts() { return exact_counts_; }
   const ExactCounts& exact_counts() const { return exact_counts_; }
@@ -199,6 +201,7 @@ class Keyspace {
   DefragCounters defrag_;
   std::vector<SpaceId> spaces_;  // by database
   SpaceId next_space_ = 0;
+  DirtiedBytes dirtied_bytes_;
 };
 
 }  // namespace holdfast::keyspace

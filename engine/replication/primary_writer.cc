@@ -190,7 +190,8 @@ PrimaryWriter::Slice PrimaryWriter::NextSlice(const aof::LogBatch& batch, size_t
   return slice;
 }
 
-// It ends the slice early if the values that it has read from the tier fill the memory.
+// It ends the slice early if the values that it has read from the tier fill the memory, or if it
+// has changed far more near a disk limit than it was admitted with.
 Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
                                  const PositionAfter& after, const Waiting& waiting) {
   thread_.BeginTurn();
@@ -214,6 +215,8 @@ Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
   size_t done = slice.begin;
   for (; done < slice.end; ++done) {
     if (done > slice.begin && may_end_early && thread_.batch.budget().FarAboveLimit()) break;
+    if (done > slice.begin && thread_.core.keyspace().dirtied_bytes().sum() > 2 * kSliceBytes)
+      break;
     const uint64_t changes = thread_.stats.counters().changes.value();
     Status applied = RunGroup(batch, batch.groups[done]);
     if (applied) continue;
@@ -272,9 +275,12 @@ bool PrimaryWriter::IsAdmitted(uint64_t bytes, bool frees, std::string& reason) 
   if (reason.empty() && !frees && tier != nullptr && tier->Failing() &&
       thread_.batch.budget().FarAboveLimit())
     reason = "memory is full, and the cold tier cannot be written: " + tier->WriteError().message;
-  return reason.empty() && disk.state == aof::AdmissionState::kOpen &&
-         (!thread_.batch.paused() || is_awaited_()) &&
-         thread_.core.write_verdict().TryAdmit(bytes, /*adds_data=*/!frees);
+  WriteVerdict& verdict = thread_.core.write_verdict();
+  const bool is_admitted = reason.empty() && disk.state == aof::AdmissionState::kOpen &&
+                           (!thread_.batch.paused() || is_awaited_()) &&
+                           verdict.TryAdmit(bytes, /*adds_data=*/!frees);
+  if (is_admitted) verdict.ChargeDirtied(thread_.core.keyspace().dirtied_bytes().Take(), !frees);
+  return is_admitted;
 }
 
 Status PrimaryWriter::RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group) {

@@ -129,9 +129,7 @@ struct LiveTierLayout {
   uint64_t unmerged_bytes = 0;  // This part has not reached the bottom level.
   uint64_t hint_bytes = 0;      // This part holds expiry hints.
   uint64_t piece_bytes = 0;     // This part lies in piece tables.
-  // This part of `unmerged_bytes` lies in piece tables, which are cleaned one by one.
-  uint64_t unmerged_piece_bytes = 0;
-  // This part of the rest is dead pieces, which the last cleaning has left.
+  // This part of the merged bytes is dead pieces, which the last cleaning has left.
   uint64_t tolerated_bytes = 0;
   uint64_t string_bytes = 0;      // This part of `piece_bytes` is in tables with separate strings.
   uint64_t long_value_bytes = 0;  // This part of `bytes` holds the strings above 1 MiB.

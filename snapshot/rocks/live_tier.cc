@@ -391,10 +391,9 @@ LiveTierLayout LiveTier::Layout() const {
   layout.string_bytes = std::min(piece_bytes, pieces.string_bytes);
   layout.largest_table_bytes = std::max(layout.largest_table_bytes, pieces.largest_bytes);
   layout.compacting_bytes += database_->piece_family->rewriting_bytes();
-  layout.unmerged_piece_bytes = std::min(piece_bytes, pieces.unsettled_bytes);
-  layout.unmerged_bytes += layout.unmerged_piece_bytes;
-  layout.tolerated_bytes =
-      std::min(piece_bytes - layout.unmerged_piece_bytes, pieces.tolerated_bytes);
+  const uint64_t unmerged_piece_bytes = std::min(piece_bytes, pieces.unsettled_bytes);
+  layout.unmerged_bytes += unmerged_piece_bytes;
+  layout.tolerated_bytes = std::min(piece_bytes - unmerged_piece_bytes, pieces.tolerated_bytes);
   return layout;
 }
 

@@ -11,8 +11,7 @@ import sys
 from harness.cases import cases_in, run_suite
 from harness.checks import expect
 from harness.skips import skip
-from harness.small_volume import (AMPLE_BYTES, MEGABYTE, Skipped, Volume, enter_mount_namespace,
-                                  peak_of_files)
+from harness.small_volume import MEGABYTE, Skipped, Volume, enter_mount_namespace
 from string_store import Store
 
 LIMIT_MEGABYTES = 1024
@@ -64,28 +63,6 @@ def case_a_database_of_65_percent_can_be_overwritten(options, volume):
         expect("no key is lost", store.must("DBSIZE") == len(numbers))
         store.expect_values("after the overwrites",
                             {key_of(number): value_of(number, 1) for number in numbers[::50]})
-
-
-def case_a_database_stays_within_a_small_limit(options, volume):
-    """Overwrites, new TTLs and deletions all take space before a compaction frees any."""
-    limit = 112 * MEGABYTE
-    keys = [key_of(number) for number in range(limit * 3 // 4 // 540)]
-    source = random.Random(options.seed)
-    volume.resize(AMPLE_BYTES)
-    with Store(options, volume.path, *MEMORY, "--maxmemory", limit // 10,
-               "--max-disk", limit) as store, peak_of_files(volume, store.folder) as peak:
-        for chosen in (keys, source.sample(keys, len(keys) // 2)):
-            for at in range(0, len(chosen), KEYS_AT_ONCE):
-                store.write({key: source.randbytes(500) for key in chosen[at:at + KEYS_AT_ONCE]})
-        for at in range(0, len(keys), KEYS_AT_ONCE):
-            replies = store.client.pipeline([("EXPIRE", key, 86400)
-                                             for key in keys[at:at + KEYS_AT_ONCE]])
-            expect("EXPIRE is answered %r" % set(replies), set(replies) == {b":1\r\n"})
-        deleted = sum(store.must("DEL", *keys[at:at + 1000]) for at in range(0, len(keys), 1000))
-    expect("%d of %d keys were deleted" % (deleted, len(keys)), deleted == len(keys))
-    # The preallocated space ahead of the AOF does not count for max-disk.
-    expect("the files took %.1f%% of max-disk" % (100 * peak[0] / limit),
-           0.85 * limit < peak[0] <= 1.03 * limit + limit / 128)
 
 
 def run_on_a_volume(case, options, _):

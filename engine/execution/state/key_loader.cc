@@ -55,8 +55,9 @@ struct KeyLoader::Planner {
     const uint64_t before = entry.object()->TreeBytes();
     Run(wants, entry);
     const uint64_t after = entry.object()->TreeBytes();
-    if (wanted.writes && after > before)
-      wanted.key.shard->residency->NoteNeededBytes(after - before);
+    if (!wanted.writes || after <= before) return;
+    wanted.key.shard->residency->NoteNeededBytes(after - before);
+    loader.keyspace_.dirtied_bytes().AddPages(after - before);
   }
 
   void Run(memtable::PageWants& wants, const memtable::Entry& entry) const {

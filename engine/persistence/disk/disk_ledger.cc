@@ -29,6 +29,8 @@ constexpr uint64_t kStopMark = 39;
 // These are numbers of units.
 constexpr uint64_t kFilesBand = 7;
 constexpr uint64_t kTierBand = 10;
+constexpr uint64_t kLaterStepOfStrings = 5;
+constexpr uint64_t kHigherMarkOfStrings = 6;
 constexpr uint64_t kSnapshotMargin = 13;
 constexpr uint64_t kUrgentSnapshotMargin = 6;
 
@@ -136,16 +138,34 @@ DiskLedger::Headroom DiskLedger::FilesHeadroom(uint64_t other_bytes) const {
   uint64_t end = workspace_.Mark(kLowestPaceMark);
   if (IsTight()) end = std::min(end, volume_limit_);
   const uint64_t gain = ExcessOver(end, in_.usage.tier + in_.kept);
-  return {.left = ExcessOver(end, in_.usage.Committed() + other_bytes),
+  // Changed data is briefly on disk twice, in a table and in a file of the spill log. That file can
+  // be as large as two tables, and the space beyond the marks takes only one.
+  const uint64_t table = workspace_.TableBytes();
+  const uint64_t spilled_later = std::min(ExcessOver(in_.usage.pending, table), table);
+  return {.left = ExcessOver(end, in_.usage.Committed() + spilled_later + other_bytes),
           .band = std::min(workspace_.Margin(kFilesBand), gain / 2) + 1};
+}
+
+// Returns `bytes` times the share of the tier that is separate strings.
+uint64_t DiskLedger::ByShareOfStrings(uint64_t bytes) const {
+  const double share =
+      static_cast<double>(in_.usage.strings) / static_cast<double>(in_.usage.tier + 1);
+  return static_cast<uint64_t>(share * static_cast<double>(bytes));
+}
+
+// A step among separate strings needs less room than a merge of rows, so their tier may be larger.
+uint64_t DiskLedger::FullTierBytes() const {
+  return PercentOf(TierCapacity(), Workspace::kBeginPercent) +
+         ByShareOfStrings(workspace_.Margin(kLaterStepOfStrings));
 }
 
 // The outdated rows of a nearly full store get two thirds of what its files may add to its data.
 DiskLedger::Headroom DiskLedger::TierHeadroom() const {
   const uint64_t tier = in_.usage.tier + in_.kept;
   if (in_.evicts_in_steps) {
-    return {.left = ExcessOver(workspace_.Mark(kSteppedTierMark), in_.usage.tier),
-            .band = workspace_.Margin(kTierBand)};
+    const uint64_t end = workspace_.Mark(kSteppedTierMark) +
+                         ByShareOfStrings(workspace_.Margin(kHigherMarkOfStrings));
+    return {.left = ExcessOver(end, in_.usage.tier), .band = workspace_.Margin(kTierBand)};
   }
   const uint64_t staying = StayingBytes();
   const uint64_t end =
@@ -160,9 +180,7 @@ DiskLedger::Headroom DiskLedger::LevelZeroHeadroom() const {
   if (IsFarBelowLimit()) return {};
   const uint64_t range = workspace_.RangeBytes();
   const uint64_t until_full =
-      in_.evicts_in_steps
-          ? ExcessOver(PercentOf(TierCapacity(), Workspace::kBeginPercent), in_.usage.tier)
-          : DiskUsage::kUnlimited;
+      in_.evicts_in_steps ? ExcessOver(FullTierBytes(), in_.usage.tier) : DiskUsage::kUnlimited;
   const uint64_t slowed = std::min(2 * range, range + until_full);
   const uint64_t end = std::min(6 * range, 2 * range + until_full);
   return {.left = ExcessOver(end, in_.usage.newest), .band = end - slowed};
@@ -199,7 +217,7 @@ uint64_t DiskLedger::LowestPace(const Headroom& files) const {
 
 DiskLedger::WriteGrant DiskLedger::ForWriters() const {
   if (!HasLimit()) return {};
-  if (!SpaceWillBeFreed() && IsOver()) return {DiskAdmission::kRefused, 0};
+  if (!SpaceWillBeFreed() && ExceedsAnyLimit()) return {DiskAdmission::kRefused, 0};
   if (!in_.has_tier || !in_.can_reclaim)
     return {LacksVolume() ? DiskAdmission::kHeld : DiskAdmission::kOpen, ForWritersOnVolume()};
   if (WritersMustStop()) return {DiskAdmission::kHeld, 0};
@@ -253,18 +271,33 @@ uint64_t DiskLedger::ForDeletionsOnVolume() const {
   return std::max({ExcessOver(available, floor) / 4, available / 32, kLeastDeletionBytes});
 }
 
+// Merged data beyond the limit has its own workspace, so that deleting it is not slow.
+uint64_t DiskLedger::DeletionRoomInWorkspace() const {
+  const uint64_t tier = in_.usage.tier + in_.kept;
+  const uint64_t merged = tier - in_.usage.unmerged;
+  const Workspace space = merged > limit_ ? Workspace(merged, in_.usage.tier, merged) : workspace_;
+  return std::min(ExcessOver(space.Mark(kLowestPaceMark), in_.usage.Committed()),
+                  ExcessOver(space.Mark(kTombstoneMark), tier));
+}
+
+// Writers stop at the limit of a volume, so tombstones must not take the files there. If the data
+// itself nearly fills the volume, the deletions matter more.
+uint64_t DiskLedger::DeletionRoomBesideWriters() const {
+  constexpr uint64_t kNearlyFullPercent = 92;
+  const uint64_t nearly_full = PercentOf(volume_limit_, kNearlyFullPercent);
+  const uint64_t tier = in_.usage.tier + in_.kept;
+  if (tier - in_.usage.unmerged > nearly_full) return DiskUsage::kUnlimited;
+  return std::min(ExcessOver(volume_limit_, in_.usage.Committed()), ExcessOver(nearly_full, tier));
+}
+
 // Another program may take all free space before the next measurement. Deletions then run on the
 // reserve, so they may take only a part of that, however much is free now.
 uint64_t DiskLedger::ForDeletions() const {
   constexpr uint64_t kLeastDeletedPart = 16'384;
   const uint64_t of_reserve = in_.usage.IsTight() ? Floors().Needed() / 8 : DiskUsage::kUnlimited;
-  if (!in_.has_tier || !in_.can_reclaim || !MayReachOwnLimit()) return of_reserve;
-  // Merged data beyond the limit has its own workspace, so that deleting it is not slow.
-  const uint64_t tier = in_.usage.tier + in_.kept;
-  const uint64_t merged = tier - in_.usage.unmerged;
-  const Workspace space = merged > limit_ ? Workspace(merged, in_.usage.tier, merged) : workspace_;
-  const uint64_t room = std::min(ExcessOver(space.Mark(kLowestPaceMark), in_.usage.Committed()),
-                                 ExcessOver(space.Mark(kTombstoneMark), tier));
+  if (!in_.has_tier || !in_.can_reclaim) return of_reserve;
+  const uint64_t room =
+      MayReachOwnLimit() ? DeletionRoomInWorkspace() : DeletionRoomBesideWriters();
   return std::min(of_reserve,
                   std::max({room / 8, limit_ / kLeastDeletedPart, kLeastDeletionBytes}));
 }
@@ -357,15 +390,21 @@ bool DiskLedger::SnapshotDue(bool is_cleaning) const {
   const uint64_t between = std::clamp(room / 2, workspace_.Margin(kSnapshotMargin),
                                       PercentOf(workspace_.scale(), kSnapshotMargin));
   if (usage.outside >= in_.outside_after_snapshot + between) return true;
-  if (!IsOver() || !SpaceWillBeFreed()) return false;
+  if (!ExceedsAnyLimit() || !SpaceWillBeFreed()) return false;
   const uint64_t released = usage.outside + (LacksVolume() ? usage.pending : 0);
   return released > in_.kept + (is_cleaning || IsOverfull() ? urgent : 0);
 }
 
-bool DiskLedger::MustReleaseCheckpoints(uint64_t job_bytes) const {
-  if (!IsTight()) return false;
-  return job_bytes == 0 ? SettledBytes() + Floors().ForCompaction() / 2 > volume_limit_
-                        : VolumeBesideFloors() / 2 < job_bytes;
+bool DiskLedger::SnapshotPrecedesJobs() const {
+  return LacksVolume() && in_.can_reclaim && DataBytes() <= volume_limit_ && SnapshotFreesSpace();
+}
+
+bool DiskLedger::LacksVolumeForJob(uint64_t job_bytes) const {
+  return IsTight() && VolumeBesideFloors() / 2 < job_bytes;
+}
+
+bool DiskLedger::LacksVolumeForNextCompaction() const {
+  return IsTight() && SettledBytes() + Floors().ForCompaction() / 2 > volume_limit_;
 }
 
 bool DiskLedger::CompactionDue() const {
@@ -384,11 +423,13 @@ bool DiskLedger::RewriteDue() const {
          obsolete > ExcessOver(volume_limit_, usage.outside + usage.pending);
 }
 
-// The checkpoint keeps the tables that a step replaces. A step still waits for a snapshot no sooner
-// than the writers do, because they would otherwise take all the room that it frees.
+// The checkpoint keeps the tables that a step replaces. A step among strings copies up to a
+// table, and waits for a snapshot only if that does not fit. If it waited sooner, the writers would
+// take all the room that it frees. The merges of rows ask for their room one by one.
 bool DiskLedger::StepDue() const {
-  return in_.usage.tier > PercentOf(TierCapacity(), Workspace::kBeginPercent) &&
-         (FilesHeadroom().left > 0 || !SnapshotDue(/*is_cleaning=*/true));
+  const uint64_t copied = ByShareOfStrings(workspace_.TableBytes());
+  return in_.usage.tier > FullTierBytes() &&
+         (FilesHeadroom().left > copied || !SnapshotDue(/*is_cleaning=*/true));
 }
 
 // A step does not know where the space of a large key lies, so it cannot free that at once. Only a

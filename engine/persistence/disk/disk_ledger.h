@@ -70,13 +70,13 @@ class DiskLedger {
   WriteGrant ForWriters() const;
   // The volume alone allows writers so many bytes before the next measurement.
   uint64_t ForWritersOnVolume() const;
-  // Deletions may have so many bytes before the next measurement. On a tight volume, they also have
-  // to fit into the second amount, beside what the writers get.
+  // Deletions may have so many bytes before the next measurement.
   uint64_t ForDeletions() const;
+  // On a tight volume, they also have to fit into this amount, beside what the writers get.
   uint64_t ForDeletionsOnVolume() const;
-  // One job of a compaction may write so much. A job that does not borrow the reserve must not
-  // begin unless it also fits into the second amount.
+  // One job of a compaction may write so much.
   uint64_t ForJob() const;
+  // A job that does not borrow the reserve must not begin unless it also fits into this amount.
   uint64_t ForJobWithoutLoan() const;
   // A node may append so many bytes of entries, any of which may be a deletion.
   uint64_t ForEntries() const;
@@ -95,7 +95,7 @@ class DiskLedger {
   bool IsOverfull() const { return in_.usage.tier + in_.kept > limit_; }
   // The files exceed what the volume leaves for them.
   bool LacksVolume() const;
-  bool IsOver() const { return ExceedsOwnLimit() || LacksVolume(); }
+  bool ExceedsAnyLimit() const { return ExceedsOwnLimit() || LacksVolume(); }
   // The data does not fit on the volume, or the work that would show whether it does is failing.
   bool IsStuckOnVolume() const;
   // Deletions have used much of the space that is needed to apply them to the tier.
@@ -113,9 +113,11 @@ class DiskLedger {
   bool SnapshotDue(bool is_cleaning) const;
   // A snapshot would release more than a table.
   bool SnapshotFreesSpace() const { return in_.usage.outside > in_.kept + workspace_.TableBytes(); }
-  // The older checkpoints of `snapshot-keep` have to go, because the volume has no room for a job
-  // of this size. With a size of 0, it is because the next compaction would lack room.
-  bool MustReleaseCheckpoints(uint64_t job_bytes) const;
+  // The writers wait for the volume, and a snapshot would let them go on if no job ran beside it.
+  bool SnapshotPrecedesJobs() const;
+  // If either of these is true, the older checkpoints of `snapshot-keep` have to go.
+  bool LacksVolumeForJob(uint64_t job_bytes) const;
+  bool LacksVolumeForNextCompaction() const;
   bool CompactionDue() const;
   // A store without a tier should rewrite its log, because its volume is getting full.
   bool RewriteDue() const;
@@ -147,11 +149,16 @@ class DiskLedger {
   uint64_t SettledBytes() const;
   uint64_t StayingBytes() const;
   uint64_t VolumeBesideFloors() const;
+  uint64_t DeletionRoomInWorkspace() const;
+  uint64_t DeletionRoomBesideWriters() const;
   bool MayReachOwnLimit() const;
   bool IsFarBelowLimit() const;
   bool SpaceWillBeFreed() const;
   bool WritersMustStop() const;
   Headroom FilesHeadroom(uint64_t other_bytes = 0) const;
+  uint64_t ByShareOfStrings(uint64_t bytes) const;
+  // A cache begins its steps above this size.
+  uint64_t FullTierBytes() const;
   Headroom TierHeadroom() const;
   Headroom LevelZeroHeadroom() const;
   uint64_t LowestPace(const Headroom& files) const;

@@ -200,9 +200,10 @@ void DiskLimit::SetAllowances(const DiskLedger& ledger, uint64_t allowance, bool
       std::max(allowance, on_volume) < kUncountedAllowanceBytes) {
     deletion_bound = bound + on_volume;
   } else if (applies && !core_.loading() && (counts || refuses)) {
-    deletion_bound = WriteVerdict::kOnlyBurst;
+    deletion_bound = WriteVerdict::kNoSharedBound;
   }
-  core_.write_verdict().SetRowBytes(ledger.usage().row_bytes);
+  core_.keyspace().dirtied_bytes().SetOn(tier_ != nullptr &&
+                                         (counts || deletion_bound != WriteVerdict::kAnyBytes));
   core_.write_verdict().AdmitUpTo(counts ? bound : WriteVerdict::kAnyBytes, deletion_bound,
                                   ledger.ForDeletions(), pacer_.reserved());
 }
@@ -220,9 +221,12 @@ void DiskLimit::NoteSnapshot() {
   // It also releases the tables that steps have replaced meanwhile. If those counted as kept, a
   // burst of writes would shrink the cache.
   released += tier_->live_tier().ReplacedBytes();
-  const MutexLock lock(mutex_);
-  std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
-  outside_after_snapshots_.front() = outside - std::min(outside, released);
+  {
+    const MutexLock lock(mutex_);
+    std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
+    outside_after_snapshots_.front() = outside - std::min(outside, released);
+  }
+  Follow();  // Slowed writers get the freed room at once.
 }
 
 void DiskLimit::Look() {
@@ -233,6 +237,8 @@ void DiskLimit::Look() {
       meter_->history().IsTrimDue() || meter_->usage().released > 0 ||
       (!is_watched_ && meter_->usage().admitted != core_.write_verdict().admitted_bytes())) {
     looked_ns_ = now_ns;
+    // A replay or a follower admits no commands, and the next client must not pay for its changes.
+    core_.keyspace().dirtied_bytes().Take();
     meter_->Measure();
   }
   const DiskLedger ledger = Ledger();
@@ -332,7 +338,9 @@ PeriodicThread::Duration DiskLimit::Watch() {
   const uint64_t changes = core_.statistics().Sum().changes;
   const bool written = std::exchange(seen_changes_, changes) != changes ||
                        meter_->usage().admitted != core_.write_verdict().admitted_bytes();
-  const bool active = written || meter_->lends() || (tier_ != nullptr && tier_->HoldsWriters());
+  const bool active = written || meter_->lends() ||
+                      core_.write_verdict().deletion_burst_used() > 0 ||
+                      (tier_ != nullptr && tier_->HoldsWriters());
   if (active && Ledger().HasLimit() && !SkipsMeasurement()) meter_->Measure();
   Follow();
   const DiskLedger ledger = Ledger();

@@ -148,10 +148,10 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
   usage.tier = layout.bytes;
   usage.unmerged = layout.unmerged_bytes;
   usage.large_keys = layout.piece_bytes - layout.string_bytes + layout.long_value_bytes;
+  usage.strings = layout.string_bytes;
   usage.spilled = layout.spill_bytes;
   usage.newest = layout.newest_bytes;
   usage.compacting = layout.compacting_bytes;
-  usage.row_bytes = layout.bottom_row_bytes / (layout.bottom_rows + 1);
   usage.merge_speed = layout.merge_speed;
   usage.largest_table = layout.largest_table_bytes;
   return usage;

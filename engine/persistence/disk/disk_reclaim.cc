@@ -78,7 +78,8 @@ void DiskReclaim::Follow(const DiskLedger& ledger) {
   changed_.NotifyAll();
   if (tier_ == nullptr || !limit_.meter().SnapshotsHelp(ledger.usage())) return;
   // Rounds wait for snapshots to work, so a failed one has to be tried again.
-  const bool retries = scheduler_.SnapshotsFail() && (ledger.IsOver() || ledger.CompactionDue());
+  const bool retries =
+      scheduler_.SnapshotsFail() && (ledger.ExceedsAnyLimit() || ledger.CompactionDue());
   if (retries || ledger.SnapshotDue(compacting || steps_.load())) RequestSnapshot();
 }
 
@@ -247,7 +248,7 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   can_drop_.store(dropped_enough.value_or(can_drop()));
   Status outcome = dropped_enough ? Status() : std::unexpected(dropped_enough.error());
   if (outcome && thorough) outcome = Snapshot();
-  if (outcome && thorough) outcome = ReleaseCheckpoints(0);
+  if (outcome && thorough) outcome = ReleaseCheckpoints(&DiskLedger::LacksVolumeForNextCompaction);
   limit_.meter().EndLoan(DiskMeter::Borrower::kCompaction);
   lacked_room_ = !outcome && outcome.error().code == ErrorCode::kNoSpace;
   const MutexLock lock(mutex_);
@@ -322,10 +323,10 @@ Status DiskReclaim::SnapshotForJob(uint64_t wanted_bytes) {
 
 // Older checkpoints keep deleted data and replaced tables. On a full volume, snapshots are repeated
 // until `snapshot-keep` has let enough of them go.
-Status DiskReclaim::ReleaseCheckpoints(uint64_t wanted_bytes) {
+Status DiskReclaim::ReleaseCheckpoints(const std::function<bool(const DiskLedger&)>& lacks_room) {
   for (int64_t older = core_.config().Integer("snapshot-keep") - 1; older > 0; --older) {
     limit_.meter().Measure();
-    if (!limit_.Ledger().MustReleaseCheckpoints(wanted_bytes)) break;
+    if (!lacks_room(limit_.Ledger())) break;
     HF_TRY_STATUS(Snapshot());
   }
   return {};
@@ -336,10 +337,13 @@ Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
   HF_TRY_STATUS(GoOn());
   limit_.meter().Measure();
   const DiskLedger ledger = limit_.Ledger();
-  if (ledger.ForJob() >= wanted_bytes) return ledger.ForJob();
+  if (ledger.ForJob() >= wanted_bytes && !ledger.SnapshotPrecedesJobs()) return ledger.ForJob();
   Status released;
   if (ledger.SnapshotFreesSpace()) released = SnapshotForJob(wanted_bytes);
-  if (released) released = ReleaseCheckpoints(wanted_bytes);
+  if (released) {
+    released = ReleaseCheckpoints(
+        [wanted_bytes](const DiskLedger& now) { return now.LacksVolumeForJob(wanted_bytes); });
+  }
   if (!released && released.error().code != ErrorCode::kNoSpace)
     return std::unexpected(std::move(released).error());
   limit_.meter().Measure();

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <thread>
 
@@ -92,7 +93,7 @@ class DiskReclaim {
   void NoteOutcome(const Status& outcome, Steady::time_point started);
   Status Snapshot();
   Status SnapshotForJob(uint64_t wanted_bytes);
-  Status ReleaseCheckpoints(uint64_t wanted_bytes);
+  Status ReleaseCheckpoints(const std::function<bool(const DiskLedger&)>& lacks_room);
   Result<uint64_t> MakeRoom(uint64_t wanted_bytes);
   Result<uint64_t> MakeRoomWithoutLoan(uint64_t wanted_bytes);
   Result<uint64_t> PrepareStep(uint64_t wanted_bytes);

@@ -25,6 +25,7 @@ struct DiskUsage {
   uint64_t tier = 0;        // the tables that the live tier uses
   uint64_t unmerged = 0;    // the part of `tier` above its bottom level
   uint64_t large_keys = 0;  // the part of `tier` in pages and in strings above 1 MiB
+  uint64_t strings = 0;     // the part of `tier` in separate strings
   uint64_t newest = 0;      // the largest level 0 of any column family
   uint64_t outside = 0;     // the log, and files that only checkpoints have
 
@@ -32,7 +33,6 @@ struct DiskUsage {
   uint64_t spilled = 0;        // This part of `tier` is the spill log, which a flush copies.
   uint64_t compacting = 0;     // The running compactions write at most so much.
   uint64_t largest_table = 0;  // This is the size of the largest table of the live tier.
-  uint64_t row_bytes = 0;      // This is the mean size of a merged row.
   uint64_t merge_speed = 0;    // The recent merges have read so many bytes a second.
   uint64_t preallocated = 0;   // These zeros lie ahead of the log, and are not part of `total`.
   uint64_t retained = 0;       // Nor is this rest of a node's Raft directory.

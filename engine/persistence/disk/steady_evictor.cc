@@ -17,7 +17,7 @@ namespace {
 // copied, and with a higher one, more useful keys are deleted. A range of rows is rewritten after
 // a whole pass, whatever that frees, and by then about 45% of it is below the lower threshold.
 constexpr double kShareOfRowsBelowThreshold = 0.3;
-constexpr double kShareOfStringsBelowThreshold = 0.4;
+constexpr double kShareOfStringsBelowThreshold = 0.44;
 // Among keys of equal worth, those in the oldest tables are the best to delete.
 constexpr double kWeightOfOldTies = 2;
 // A step that would free a smaller part of its tables leaves them alone.

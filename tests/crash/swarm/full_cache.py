@@ -23,6 +23,7 @@ LEAST_LIMIT = 24 * MB
 # Steps need a tier with few large keys, so the limit is a multiple of the other data.
 LIMIT_BY_OTHER_DATA = 10
 MOST_WRITTEN_LIMITS = 4
+MOST_FILES_BY_LIMIT = 1.25  # This is the bound of the smallest limits.
 STEPS_REPORT = "were deleted in steps"
 
 
@@ -48,6 +49,14 @@ def _write_batch(life, keys, is_short):
                 for command in (value_of(key).write, (b"EXPIRE", key, b"86400"))])
     _spill(life)
     keys += new
+
+
+def _change_ttls(life, keys, limit):
+    """Each command logs little, and makes the tier write a row again."""
+    _ask(life, [(b"EXPIRE", key, b"90000") for key in keys])
+    _spill(life)
+    if int(life.server.info("persistence")["disk_bytes"]) > MOST_FILES_BY_LIMIT * limit:
+        raise Finding("cache", "the files exceed their bound: " + life.server.figures())
 
 
 def _present(life, keys):
@@ -81,6 +90,7 @@ def full_cache(life, rng):
             break
     else:
         raise Finding("cache", "the cache does not evict in steps: " + life.server.figures())
+    _change_ttls(life, keys, limit)
     evicted = set(keys) - set(*_ask(life, [(b"KEYS", b"*")]))
     _write_batch(life, keys, is_short)
     with life.stopped(clean=False):

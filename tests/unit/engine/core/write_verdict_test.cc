@@ -33,7 +33,7 @@ TEST(WriteVerdict, DeletionsWaitForTheNextMeasurementAfterABurst) {
 
 TEST(WriteVerdict, DeletionsWithOnlyABurstLeaveTheWritersTheirBytes) {
   WriteVerdict verdict;
-  verdict.AdmitUpTo(100, WriteVerdict::kOnlyBurst, 150);
+  verdict.AdmitUpTo(100, WriteVerdict::kNoSharedBound, 150);
   EXPECT_TRUE(verdict.TryAdmit(200, false));
   EXPECT_FALSE(verdict.TryAdmit(1, false));
   EXPECT_TRUE(verdict.TryAdmit(100, true));
@@ -42,11 +42,46 @@ TEST(WriteVerdict, DeletionsWithOnlyABurstLeaveTheWritersTheirBytes) {
 
 TEST(WriteVerdict, ARewrittenRowUsesUpTheBurst) {
   WriteVerdict verdict;
-  verdict.SetRowBytes(1000);
-  verdict.AdmitUpTo(100, WriteVerdict::kOnlyBurst, 500);
+  verdict.AdmitUpTo(100, WriteVerdict::kNoSharedBound, 500);
   EXPECT_TRUE(verdict.TryAdmit(10, false));
-  verdict.ChargeRow();
+  verdict.ChargeDirtied(1000, false);
   EXPECT_FALSE(verdict.TryAdmit(10, false));
+  EXPECT_TRUE(verdict.TryAdmit(10, true));
+}
+
+TEST(WriteVerdict, LaterBurstsPayForALargeDeletionButNotForLong) {
+  const auto bursts_until_admitted = [](uint64_t bytes) {
+    WriteVerdict verdict;
+    verdict.AdmitUpTo(100, WriteVerdict::kNoSharedBound, 500);
+    EXPECT_TRUE(verdict.TryAdmit(bytes, false));
+    int bursts = 0;
+    for (; !verdict.TryAdmit(1, false); ++bursts)
+      verdict.AdmitUpTo(100, WriteVerdict::kNoSharedBound, 500);
+    return bursts;
+  };
+  EXPECT_EQ(bursts_until_admitted(600), 1);
+  EXPECT_EQ(bursts_until_admitted(1600), 3);
+  EXPECT_EQ(bursts_until_admitted(1'000'000), 17);
+}
+
+TEST(WriteVerdict, WritersCountWithTheLargerOfTheirLoggedAndTheirDirtiedBytes) {
+  WriteVerdict verdict;
+  verdict.AdmitUpTo(1000, WriteVerdict::kNoSharedBound, 500);
+  EXPECT_TRUE(verdict.TryAdmit(600, true));
+  verdict.ChargeDirtied(500, true);
+  EXPECT_EQ(verdict.admitted_bytes(), 600U);
+  verdict.ChargeDirtied(500, true);
+  EXPECT_EQ(verdict.admitted_bytes(), 1000U);
+  EXPECT_FALSE(verdict.TryAdmit(1, true));
+}
+
+TEST(WriteVerdict, BytesThatWereLoggedBeforeAGrantDoNotPayForLaterChanges) {
+  WriteVerdict verdict;
+  verdict.AdmitUpTo(1000, WriteVerdict::kNoSharedBound, 500);
+  EXPECT_TRUE(verdict.TryAdmit(600, true));
+  verdict.AdmitUpTo(1600, WriteVerdict::kNoSharedBound, 500);
+  verdict.ChargeDirtied(500, true);
+  EXPECT_EQ(verdict.admitted_bytes(), 1100U);
 }
 
 TEST(WriteVerdict, AWriteGetsMoreOfTheReservedBytesTheLongerItHasWaited) {

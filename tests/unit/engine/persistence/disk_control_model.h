@@ -153,6 +153,7 @@ class DiskControlModel {
   // A deletion is logged, and its tombstone takes as much again.
   bool Delete() {
     constexpr double kLoggedShare = 0.1;
+    if (Live() < 10) settings_.deleted = 0;  // Only data that has landed can be deleted here.
     const double logged = std::min({kLoggedShare * std::min(settings_.deleted, Live()),
                                     deletion_bound_ - seen_.admitted, deletion_burst_});
     if (logged < 1 || holds_deletions_) return false;
@@ -237,6 +238,7 @@ class DiskControlModel {
     Measure();
     std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
     outside_after_snapshots_.front() = Whole(replaced_ - std::exchange(strings_since_linking_, 0));
+    next_watch_ms_ = 0;
     if (std::exchange(save_is_scheduled_, false)) StartSave();
   }
 
@@ -247,6 +249,7 @@ class DiskControlModel {
     usage_ = {.total = Whole(Files()),
               .tier = Whole(rows_.bytes + spilled_) + pieces,
               .unmerged = Whole(std::min(rows_.unmerged, rows_.bytes) + spilled_) + unmerged_pieces,
+              .strings = pieces,
               .newest = Whole(newest_),
               .outside = Whole(log_ + replaced_),
               .pending = Whole(dirty_),
@@ -322,7 +325,8 @@ class DiskControlModel {
   // Returns 0 if the job must not run.
   double MakeRoom(double wanted) {
     Measure();
-    if (RoomForJob() < Whole(wanted) && Ledger().SnapshotFreesSpace()) {
+    if ((RoomForJob() < Whole(wanted) && Ledger().SnapshotFreesSpace()) ||
+        (in_round_ && Ledger().SnapshotPrecedesJobs())) {
       claimed_ = wanted;
       Snapshot();
       claimed_ = 0;

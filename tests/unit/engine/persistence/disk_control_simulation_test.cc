@@ -188,9 +188,8 @@ class DiskControlRun {
     if (holds || !failure_.empty()) return;
     const DiskControlModel::Settings& s = settings_;
     failure_ = fmt::format(
-        "{}\ndrops {}, strings {:.2f}, overwrites {:.2f}, memory {:.2f}, volume {:.2f}. Sizes are "
-        "in "
-        "percent of the limit.\n",
+        "{}\ndrops {}, strings {:.2f}, overwrites {:.2f}, memory {:.2f}, volume {:.2f}. "
+        "Sizes are in percent of the limit.\n",
         otherwise, s.drops, s.strings, s.overwrites, s.memory / Limit(), s.volume / Limit());
     history_.push_back({model_.observed(), model_.Ledger()});
     for (const auto& [seen, ledger] : history_) {
@@ -200,11 +199,9 @@ class DiskControlRun {
       };
       const DiskUsage& usage = ledger.usage();
       failure_ += fmt::format(
-          "{} ms: limit {} MB, files {:.1f}, free {:.1f}, live {:.1f}, tier {:.1f}, unmerged "
-          "{:.1f}, "
-          "outside {:.1f}, pending {:.1f}, job {:.1f}, admission {}, snapshots {}, rounds {}, "
-          "steps "
-          "{}\n",
+          "{} ms: limit {} MB, files {:.1f}, free {:.1f}, live {:.1f}, tier {:.1f}, "
+          "unmerged {:.1f}, outside {:.1f}, pending {:.1f}, job {:.1f}, admission {}, "
+          "snapshots {}, rounds {}, steps {}\n",
           seen.now_ms, limit / 1'000'000, percent(seen.files), percent(seen.free),
           percent(seen.live), percent(usage.tier), percent(usage.unmerged), percent(usage.outside),
           percent(usage.pending), percent(usage.compacting), static_cast<int>(seen.admission),

@@ -259,6 +259,30 @@ TEST(DiskLedger, DeletionsAreSlowedAtMaxDiskButKeepRoomAfterItWasLowered) {
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForJob(), 180 * kPart);
 }
 
+TEST(DiskLedger, DeletionsLeaveWritersTheirRoomOnAVolumeUnlessTheDataNearlyFillsIt) {
+  Inputs database = OnVolume(800, 40);
+  const uint64_t unhindered = DiskLedger(database).ForDeletions();
+  EXPECT_GT(unhindered, 10 * kMb);
+  database.usage.unmerged = 200 * kMb;
+  EXPECT_LT(DiskLedger(database).ForDeletions(), kMb);
+  database.usage.free = 300 * kMb;
+  EXPECT_EQ(DiskLedger(database).ForDeletions(), unhindered);
+}
+
+TEST(DiskLedger, JobsWaitForASnapshotThatLetsTheWritersOfAFullVolumeGoOn) {
+  const auto with_replaced_tables = [](uint64_t tier_mb, uint64_t free_mb) {
+    Inputs database = OnVolume(tier_mb, free_mb);
+    database.usage.outside = 100 * kMb;
+    database.usage.total += database.usage.outside;
+    return database;
+  };
+  EXPECT_TRUE(DiskLedger(with_replaced_tables(800, 0)).SnapshotPrecedesJobs());
+  EXPECT_FALSE(DiskLedger(with_replaced_tables(800, 100)).SnapshotPrecedesJobs());
+  Inputs failing = with_replaced_tables(800, 0);
+  failing.can_reclaim = false;
+  EXPECT_FALSE(DiskLedger(failing).SnapshotPrecedesJobs());
+}
+
 // A leader paces its own clients. Followers that did so too would delay all commits.
 TEST(DiskLedger, OnlyTheVolumeLimitsTheEntriesOfANode) {
   Inputs node = OnVolume(970, 900);
@@ -322,6 +346,20 @@ TEST(DiskLedger, AStepIsDueWhenTheTierNearsItsRoom) {
   Inputs cache = CacheOfSteps(790, 200);
   cache.kept = 200 * kPart;
   EXPECT_TRUE(DiskLedger(cache).StepDue());
+}
+
+TEST(DiskLedger, ACacheOfSeparateStringsKeepsMoreAndLeavesRoomForItsCopies) {
+  const auto of_strings = [](uint64_t tier, uint64_t outside) {
+    Inputs cache = CacheOfSteps(tier, outside);
+    cache.usage.strings = cache.usage.tier;
+    return cache;
+  };
+  EXPECT_FALSE(DiskLedger(of_strings(865, 0)).StepDue());
+  EXPECT_TRUE(DiskLedger(of_strings(875, 0)).StepDue());
+  EXPECT_EQ(AdmissionOf(CacheOfSteps(885, 0)), kSlowed);
+  EXPECT_EQ(AdmissionOf(of_strings(885, 0)), kOpen);
+  EXPECT_TRUE(DiskLedger(of_strings(900, 97)).StepDue());
+  EXPECT_FALSE(DiskLedger(of_strings(900, 98)).StepDue());
 }
 
 TEST(DiskLedger, AStepWaitsOnlyForASnapshotThatIsComing) {

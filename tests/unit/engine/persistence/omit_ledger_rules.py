@@ -8,14 +8,16 @@ The simulation does not notice the claim of a waiting job, or the larger workspa
 stay. disk_ledger_test.cc checks those two.
 """
 import argparse
-import os
 import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[4]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
+from harness.changed_program import ChangedProgram  # noqa: E402
+
 LEDGER = "engine/persistence/disk/disk_ledger.cc"
 SOURCES = [LEDGER, "engine/persistence/disk/workspace.cc",
            "engine/persistence/disk/reserve_plan.cc",
@@ -44,7 +46,7 @@ MISTAKES = [
             "return std::max<uint64_t>(LargestLimitWithin(volume_limit), 1);",
             "return volume_limit + volume_limit / 6;"),
     Mistake("Admitted writes and running jobs do not count", EXCESS,
-            "in_.usage.Committed() + other_bytes", "in_.usage.total + other_bytes"),
+            "in_.usage.Committed() + spilled_later", "in_.usage.total"),
     Mistake("A job does not wait for room", EXCESS,
             "if (!MayReachOwnLimit()) return on_volume;", "return on_volume;"),
     Mistake("Writers are not paced by the files", EXCESS,
@@ -57,7 +59,9 @@ MISTAKES = [
     Mistake("Writes are granted beyond the limit of the data", TOO_MUCH_DATA,
             "in_.drops ? UINT64_MAX : ExcessOver(limit_, DataBytes())", "UINT64_MAX"),
     Mistake("Deletions ignore max-disk", EXCESS,
-            "!MayReachOwnLimit()) return of_reserve;", "true) return of_reserve;"),
+            "? DeletionRoomInWorkspace()", "? DiskUsage::kUnlimited"),
+    Mistake("Deletions may take the writers' room on a volume", STALL,
+            ": DeletionRoomBesideWriters();", ": DiskUsage::kUnlimited;"),
     Mistake("Deletions may get nothing", STARVED,
             "ExcessOver(available, floor) / 4, available / 32, kLeastDeletionBytes",
             "ExcessOver(available, Floors().Needed() + Floors().Slack())"),
@@ -68,30 +72,15 @@ MISTAKES = [
     Mistake("Writers that lack room cause no snapshot", STALL,
             "if (files.left <= files.band / 3 &&", "if (false &&"),
     Mistake("Steps begin only at the limit", EXCESS,
-            "in_.usage.tier > PercentOf(TierCapacity(), Workspace::kBeginPercent) &&",
-            "in_.usage.tier > TierCapacity() &&"),
+            "in_.usage.tier > FullTierBytes() &&", "in_.usage.tier > TierCapacity() &&"),
 ]
 
 
-def compile_source(source: Path, output: Path) -> Path:
-    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O2", "-w", "-DFMT_SHARED",
-                    f"-I{ROOT}", f"-I{ROOT}/engine/include", "-c", source, "-o", output],
-                   check=True)
-    return output
-
-
-def first_harm(mistake: Mistake, objects: dict[str, Path], scratch: Path, seeds: int) -> str:
-    text = (ROOT / mistake.path).read_text()
-    if text.count(mistake.old) != 1:
-        sys.exit(f"{mistake.path} does not have this text exactly once: {mistake.old}")
-    changed = scratch / "changed.cc"
-    changed.write_text(text.replace(mistake.old, mistake.new))
-    linked = objects | {mistake.path: compile_source(changed, scratch / "changed.o")}
-    subprocess.run([os.environ.get("CXX", "c++"), *linked.values(), "-lfmt", "-lgtest",
-                    "-lgtest_main", "-o", scratch / "simulation"], check=True)
+def first_harm(mistake: Mistake, program: ChangedProgram, seeds: int) -> str:
+    changed = program.build(mistake.path, mistake.old, mistake.new)
     others = set()
     for seed in range(1, seeds + 1, SEEDS_OF_A_RUN):
-        output = subprocess.run([scratch / "simulation"], text=True, stdout=subprocess.PIPE,
+        output = subprocess.run([changed], text=True, stdout=subprocess.PIPE,
                                 env={"HOLDFAST_SEED": str(seed)}, check=False).stdout
         for line in output.splitlines():
             if line.startswith("HOLDFAST_SEED=") and mistake.harm in line:
@@ -109,11 +98,9 @@ def main() -> int:
     arguments = parser.parse_args()
     missed = 0
     with tempfile.TemporaryDirectory() as folder:
-        scratch = Path(folder)
-        objects = {path: compile_source(ROOT / path, scratch / f"{number}.o")
-                   for number, path in enumerate(SOURCES)}
+        program = ChangedProgram(SOURCES, ["fmt", "gtest", "gtest_main"], Path(folder))
         for mistake in MISTAKES:
-            harm = first_harm(mistake, objects, scratch, arguments.seeds)
+            harm = first_harm(mistake, program, arguments.seeds)
             print(f"{mistake.words}.\n  {harm or 'NOT NOTICED'}", flush=True)
             missed += not harm
     return 1 if missed else 0

@@ -40,7 +40,10 @@ uint64_t ReservePlan::NeverLent() const {
   }
   const uint64_t both = usage.free + usage.reserve;
   if (usage.pending < kEmptySnapshotBytes && both < 2 * ForDeletions()) {
-    return std::clamp(ExcessOver(both, kVolumeMegabyte), usage.is_flushed ? 0 : kEmptySnapshotBytes,
+    // Without a tier, nothing shows that the few keys are newer than a flush.
+    const bool is_flushed =
+        usage.is_flushed || (usage.tier == 0 && usage.pending < kEmptySnapshotBytes / 2);
+    return std::clamp(ExcessOver(both, kVolumeMegabyte), is_flushed ? 0 : kEmptySnapshotBytes,
                       ForDeletions());
   }
   // The data usually takes less on disk than in memory.

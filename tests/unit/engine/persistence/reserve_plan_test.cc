@@ -62,6 +62,20 @@ TEST(ReservePlan, OnlyTheSnapshotAfterAFlushGetsTheLastOfTheReserve) {
   EXPECT_EQ(volume.NeverLent(), 0u);
 }
 
+// A client may have written a few keys between FLUSHALL and the rewrite.
+TEST(ReservePlan, TheRewriteOfAFewKeysGetsTheLastOfTheReserveToo) {
+  constexpr uint64_t kKeptBytes = uint64_t{512} << 10;
+  ReservePlan volume{{.total = 14 * kPlanMb,
+                      .outside = 14 * kPlanMb,
+                      .pending = 70'000,
+                      .free = 0,
+                      .reserve = kKeptBytes,
+                      .saving = true}};
+  EXPECT_EQ(volume.ReserveTarget(ReserveLoan::kSnapshot), 0u);
+  volume.usage.pending = 400'000;
+  EXPECT_EQ(volume.ReserveTarget(ReserveLoan::kSnapshot), kKeptBytes);
+}
+
 TEST(ReservePlan, ALoanThatAnotherProgramTakesIsNotRepeated) {
   ReservePlan volume = PlanWith(800, 0, 0);
   volume.usage.occupied_before_loan = volume.usage.Occupied();

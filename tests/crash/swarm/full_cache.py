@@ -55,7 +55,7 @@ def _change_ttls(life, keys, limit):
     """Each command logs little, and makes the tier write a row again."""
     _ask(life, [(b"EXPIRE", key, b"90000") for key in keys])
     _spill(life)
-    if int(life.server.info("persistence")["disk_bytes"]) > MOST_FILES_BY_LIMIT * limit:
+    if int(life.server.info("tiering")["disk_bytes"]) > MOST_FILES_BY_LIMIT * limit:
         raise Finding("cache", "the files exceed their bound: " + life.server.figures())
 
 

@@ -5,7 +5,6 @@
 // The Keyspace owns it. Any thread may use it without a lock, and no function fails.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
@@ -17,11 +16,9 @@ class DirtiedBytes {
   void SetOn(bool is_on) { is_on_.store(is_on, std::memory_order_relaxed); }
   bool is_on() const { return is_on_.load(std::memory_order_relaxed); }
 
-  // A larger value may share its pages with another key. The next measurement shows its real size.
-  void AddNewValue(uint64_t bytes) { Add(std::min(bytes, kMostNewBytes)); }
-  // Of a larger value, the tier writes only the row and the pages that have changed.
-  void AddChangedValue(uint64_t bytes) { Add(std::min(bytes, kLargestRowBytes)); }
-  void AddPages(uint64_t bytes) { Add(bytes); }
+  void Add(uint64_t bytes) {
+    if (is_on()) bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  }
 
   uint64_t sum() const { return bytes_.load(std::memory_order_relaxed); }
   // Returns the sum, and sets it to 0.
@@ -31,13 +28,6 @@ class DirtiedBytes {
   }
 
  private:
-  static constexpr uint64_t kMostNewBytes = uint64_t{64} << 10;
-  static constexpr uint64_t kLargestRowBytes = uint64_t{4} << 10;
-
-  void Add(uint64_t bytes) {
-    if (is_on()) bytes_.fetch_add(bytes, std::memory_order_relaxed);
-  }
-
   std::atomic<bool> is_on_{false};
   alignas(64) std::atomic<uint64_t> bytes_{0};
 };

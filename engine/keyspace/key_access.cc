@@ -251,12 +251,10 @@ Entry* KeyAccess::Changed(const KeyHandle& key, Entry* entry, const Place& place
       ++key.shard->residency->cold(key.database).unknown;
     }
   }
-  if (DirtiedBytes& dirtied = keyspace_.dirtied_bytes(); dirtied.is_on()) {
-    if (place.was_clean && !overwrites_) {
-      dirtied.AddChangedValue(entry->AllocatedBytes());
-    } else if (place.created || place.was_clean) {
-      dirtied.AddNewValue(entry->AllocatedBytes());
-    }
+  if (keyspace_.dirtied_bytes().is_on() && (place.created || place.was_clean)) {
+    // Of a value that is too large for a row, the tier writes only the pages that have changed.
+    const uint64_t most_bytes = entry->object() != nullptr ? Paging::kMostRowBytes : UINT64_MAX;
+    keyspace_.dirtied_bytes().Add(std::min<uint64_t>(entry->AllocatedBytes(), most_bytes));
   }
   if (place.created) {
     entry->set_eviction_state(EnterPolicy(key, *entry, rule_));

@@ -3,8 +3,9 @@
 // what its replies show.
 //
 // Owned by a ConnectionSet; used by its I/O thread only, except for the interfaces that it
-// implements, which any thread may call: they put letters into the thread's mailbox. Errors of the
-// socket close the connection; errors of the protocol are answered first.
+// implements, which any thread may call: they put letters into the thread's mailbox, and Close also
+// shuts a plain socket down. Errors of the socket close the connection; errors of the protocol are
+// answered first.
 #pragma once
 
 #include <cstdint>

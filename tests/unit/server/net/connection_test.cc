@@ -57,6 +57,16 @@ TEST_F(ConnectionTest, WhoIsKilledIsNotListedAnyMore) {
   }
 }
 
+TEST_F(ConnectionTest, KilledSocketHasEndedWhenTheKillReplies) {
+  for (int i = 0; i < 100; ++i) {
+    Peer peer(*thread_);
+    peer.SendLines({"PING"});
+    peer.Expect("+PONG\r\n");
+    Execute(*session_, "CLIENT KILL TYPE normal");
+    ASSERT_TRUE(peer.HasEnded());
+  }
+}
+
 TEST_F(ConnectionTest, WithoutRepliesOnlyWhoTurnsThemOnIsAnswered) {
   Peer peer(*thread_);
   peer.SendLines({"CLIENT REPLY OFF", "CLIENT REPLY maybe", "CLIENT REPLY SKIP", "PING", "RESET"});

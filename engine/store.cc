@@ -335,13 +335,9 @@ void Store::FollowConfig() {
   subscriptions_.push_back(config().AfterChange(
       {"appendfsync"}, [this](const config::Config&) { persistence_->LogPolicyChanged(); }));
   subscriptions_.push_back(
-      config().AfterChange({"stop-writes-on-bgsave-error", "save", "max-disk", "max-disk-policy"},
+      config().AfterChange({"stop-writes-on-bgsave-error", "save", "max-disk", "max-disk-policy",
+                            "compaction-rate-limit"},
                            [this](const config::Config&) { persistence_->disk_guard().Follow(); }));
-  subscriptions_.push_back(
-      config().AfterChange({"compaction-rate-limit"}, [this](const config::Config& now) {
-        if (cold_tier_ != nullptr)
-          cold_tier_->SetCompactionRate(now.Integer("compaction-rate-limit"));
-      }));
   // To begin a log can fail, to end it cannot, and takes a rewrite to undo.
   subscriptions_.push_back(config().OnChange({"appendonly"}, [this](const config::Config& now) {
     return now.Bool("appendonly") ? persistence_->SetLogEnabled(true) : Status{};

@@ -42,6 +42,12 @@ std::chrono::milliseconds WatchPause(const DiskLedger& ledger) {
       std::clamp(ledger.limit() / kLimitBytesPerMs, kShortestMs, most_ms));
 }
 
+// The default keeps background work out of the clients' way, so they must not have to wait for it.
+int64_t CompactionRate(const config::Config& config, bool writers_wait) {
+  if (writers_wait && !config.IsChosen("compaction-rate-limit")) return 0;
+  return config.Integer("compaction-rate-limit");
+}
+
 }  // namespace
 
 DiskLimit::DiskLimit(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
@@ -180,6 +186,7 @@ void DiskLimit::Follow() {
   if (tier_ == nullptr) return;
   if (aof::LogFront* log = core_.log().active()) log->BoundPreallocation(ledger.ForPreallocation());
   tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);
+  if (!stop_) tier_->SetCompactionRate(CompactionRate(core_.config(), tier_->HoldsWriters()));
   const uint64_t room = refuses ? 0 : ledger.ExpectedFreeBytes();
   directory_.reserve().ExpectRoomFor(room);
   verdict.Set(WriteVerdict::kExpectsRoom, room > 0);

@@ -152,7 +152,8 @@ Result<bool> PieceCleaner::Step(Effort effort, Clock::time_point now) {
 }
 
 // Tables that appear meanwhile are left alone, so it ends however fast pieces land and die.
-Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between) {
+Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between,
+                         uint64_t postponable_bytes) {
   const uint64_t last_number = tables_.last_number();
   std::set<std::string> paths;
   for (const auto at_first = tables_.All(); const PieceTables::Table& table : *at_first)
@@ -167,13 +168,21 @@ Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between) 
       std::vector<PieceTableFacts> facts = FactsOf(*all);
       for (size_t i = 0; i < facts.size(); ++i)
         facts[i].excluded = !paths.contains((*all)[i]->path());
-      if (!worked) worked = HF_TRY(RewriteSome(*all, facts, effort, Clock::now()));
+      const PieceTables::Totals totals = tables_.Sum();
+      const bool is_enough = totals.bytes - totals.live_bytes < postponable_bytes;
+      if (!worked)
+        worked =
+            HF_TRY(RewriteSome(*all, facts, is_enough ? Effort::kSteady : effort, Clock::now()));
     }
     if (worked && between) HF_TRY_STATUS(between());
   }
+  uint64_t left_bytes = 0;
   for (const auto all = tables_.All(); const PieceTables::Table& table : *all) {
-    if (table->last() <= last_number) tables_.Settle(*table);
+    if (table->last() > last_number) continue;
+    tables_.Settle(*table);
+    if (table->marks().LiveShare() < kRoomLiveShare) left_bytes += table->ToleratedBytes();
   }
+  postponed_bytes_.store(std::min(left_bytes, postponable_bytes));
   return {};
 }
 

@@ -45,8 +45,12 @@ class PieceCleaner {
   // rewrites nothing for a while.
   Result<bool> Step(Effort effort, Clock::time_point now);
   // Cleans the tables that exist now, and calls `between` after each job. It stops at the first
-  // error, which is kUnavailable after Cancel.
-  Status Run(Effort effort, const std::function<Status()>& between = nullptr);
+  // error, which is kUnavailable after Cancel. Once no more than `postponable_bytes` are dead, it
+  // works as with kSteady. The fullest tables thus wait until more of them has died.
+  Status Run(Effort effort, const std::function<Status()>& between = nullptr,
+             uint64_t postponable_bytes = 0);
+  // The last Run has left so many dead bytes only because it was allowed to postpone them.
+  uint64_t postponed_bytes() const { return postponed_bytes_.load(); }
 
   // Returns the tables whose strings an eviction should look at next, and moves them to the end of
   // the queue. They are neighbours. Tables whose strings have expired count as the oldest.
@@ -111,6 +115,7 @@ class PieceCleaner {
   std::atomic<uint64_t> landed_before_sweep_{kNoSweep};
   std::atomic<uint64_t> tables_after_merges_;  // So many were left when no merge was due.
   std::atomic<uint64_t> stuck_bytes_{0};       // These dead bytes lie in unreadable tables.
+  std::atomic<uint64_t> postponed_bytes_{0};
   Mutex mutex_;
   Backoff backoff_ HF_GUARDED_BY(mutex_);
   std::map<std::string, Backoff> unreadable_ HF_GUARDED_BY(mutex_);  // The key is a table's path.

@@ -392,8 +392,11 @@ LiveTierLayout LiveTier::Layout() const {
   layout.largest_table_bytes = std::max(layout.largest_table_bytes, pieces.largest_bytes);
   layout.compacting_bytes += database_->piece_family->rewriting_bytes();
   const uint64_t unmerged_piece_bytes = std::min(piece_bytes, pieces.unsettled_bytes);
-  layout.unmerged_bytes += unmerged_piece_bytes;
-  layout.tolerated_bytes = std::min(piece_bytes - unmerged_piece_bytes, pieces.tolerated_bytes);
+  const uint64_t left_bytes = std::min(piece_bytes - unmerged_piece_bytes, pieces.tolerated_bytes);
+  // The next compaction can free what the last one has postponed.
+  const uint64_t postponed = std::min(left_bytes, database_->piece_cleaner->postponed_bytes());
+  layout.unmerged_bytes += unmerged_piece_bytes + postponed;
+  layout.tolerated_bytes = left_bytes - postponed;
   return layout;
 }
 

@@ -14,6 +14,7 @@
 #include "snapshot/compaction/level_zero_merger.h"
 #include "snapshot/env/table_catalog.h"
 #include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/rocks/eviction_step.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
@@ -187,8 +188,12 @@ Status RangeCleaner::MergeAll(const Pass&, const Hooks& hooks, bool tolerates_de
     return {};
   };
   using Effort = PieceCleaner::Effort;
+  const uint64_t tier_bytes = tier_.Layout().bytes;
+  const uint64_t live_bytes =
+      tier_bytes - std::min(tier_bytes, EvictionStep::KnownDeadBytes(tier_));
   HF_TRY_STATUS(
-      database_.piece_cleaner->Run(tolerates_dead ? Effort::kSteady : Effort::kRoom, after_job));
+      database_.piece_cleaner->Run(tolerates_dead ? Effort::kSteady : Effort::kRoom, after_job,
+                                   hooks.postponable ? hooks.postponable(live_bytes) : 0));
   return flushed;
 }
 

@@ -338,6 +338,19 @@ uint64_t DiskLedger::ForLanding() const {
   return std::min(in_.usage.Available(), in_.usage.free_for_tier) / 8;
 }
 
+// A table of strings is cheaper to clean the longer it waits. But each compaction rewrites all
+// rows, so at least half of the room until the next one is freed.
+uint64_t DiskLedger::ForDeadStrings(uint64_t live_bytes) const {
+  if (in_.drops || !in_.can_reclaim) return 0;
+  Inputs compacted = in_;
+  compacted.usage.tier = live_bytes;
+  compacted.usage.unmerged = 0;
+  const Headroom tier = DiskLedger(compacted).TierHeadroom();
+  const uint64_t room =
+      std::min(ExcessOver(tier.left, tier.band), PercentOf(limit_, kUnmergedPercent));
+  return ByShareOfStrings(room / 2);
+}
+
 // A busy cache is always at its limit, and makes room for the record as it does for new keys.
 uint64_t DiskLedger::ForUseRecord() const {
   const uint64_t most = limit_ / 16;

@@ -238,10 +238,14 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   limit_.meter().BeginLoan(DiskMeter::Borrower::kCompaction);
   const bool thorough = round == Round::kThorough;
   if (thorough && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
+  const auto postponable = [&](uint64_t live_bytes) {
+    return thorough ? 0 : limit_.Ledger().ForDeadStrings(live_bytes);
+  };
   const Result<bool> dropped_enough =
       reclaimer.Round({.cleaner = {.range_bytes = sizes.RangeBytes(),
                                    .room = [this](uint64_t wanted) { return PrepareStep(wanted); },
-                                   .after_job = [this] { return GoOn(); }},
+                                   .after_job = [this] { return GoOn(); },
+                                   .postponable = postponable},
                        .sweeps_hints = thorough,
                        .ledger = [this] { return limit_.Ledger(); },
                        .go_on = [this] { return GoOn(); }});

@@ -362,6 +362,22 @@ TEST(DiskLedger, ACacheOfSeparateStringsKeepsMoreAndLeavesRoomForItsCopies) {
   EXPECT_FALSE(DiskLedger(of_strings(900, 98)).StepDue());
 }
 
+TEST(DiskLedger, DeadStringsMayStayOnlyIfNoCompactionIsThenDue) {
+  const auto of_strings = [](uint64_t tier, uint64_t unmerged) {
+    Inputs database = Database(tier, unmerged, 0);
+    database.usage.strings = database.usage.tier;
+    return database;
+  };
+  const DiskLedger ledger(of_strings(990, 200));
+  for (uint64_t live = 400; live <= 950; live += 50) {
+    const uint64_t dead = ledger.ForDeadStrings(live * kPart) / kPart;
+    EXPECT_GT(dead, 0U) << live;
+    EXPECT_FALSE(DiskLedger(of_strings(live + dead, dead)).CompactionDue()) << live;
+  }
+  EXPECT_EQ(ledger.ForDeadStrings(1000 * kPart), 0U);
+  EXPECT_EQ(DiskLedger(Database(990, 200, 0)).ForDeadStrings(800 * kPart), 0U);
+}
+
 TEST(DiskLedger, AStepWaitsOnlyForASnapshotThatIsComing) {
   EXPECT_TRUE(DiskLedger(CacheOfSteps(900, 100)).StepDue());
   EXPECT_FALSE(DiskLedger(CacheOfSteps(900, 102)).StepDue());

@@ -395,6 +395,32 @@ TEST_F(SeparateStringsTest, ASteadyCleaningLeavesAnEighthDeadAndRewritesLess) {
   EXPECT_LT(rewritten[true], rewritten[false] / 2);
 }
 
+// One table is half dead, and each of the others has one dead string in twenty.
+TEST_F(SeparateStringsTest, PostponedTablesCountAsUnmergedUntilTheNextPass) {
+  constexpr uint64_t kEach = 20;
+  constexpr uint64_t kTables = 12;
+  OpenEmpty();
+  const RangeCleaner::Pass pass(*tier_, 1 << 20);
+  Strings erasures;
+  for (uint64_t table = 0; table < kTables; ++table) {
+    ASSERT_TRUE(Land(NewStrings(table * kEach, (table + 1) * kEach)));
+    erasures.merge(Erasures(table * kEach, table * kEach + (table == 0 ? kEach / 2 : 1)));
+  }
+  ASSERT_TRUE(Land(erasures));
+  Sweep();
+  tier_->SetTableBytes(kEach * kUsualBytes);  // Otherwise one job would take all neighbours.
+  const auto postponable = [](uint64_t) { return (kTables + 1) * kUsualBytes; };
+  ASSERT_TRUE(
+      RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20, .postponable = postponable}));
+  const LiveTierLayout first = tier_->Layout();
+  EXPECT_GT(first.unmerged_bytes, (kTables - 2) * kUsualBytes);
+  EXPECT_LT(first.unmerged_bytes, kTables * kUsualBytes);
+  ASSERT_TRUE(RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20}));
+  EXPECT_EQ(tier_->Layout().unmerged_bytes, 0U);
+  EXPECT_LT(tier_->Layout().bytes, first.bytes - (kTables - 2) * kUsualBytes);
+  ExpectModel();
+}
+
 // ---- everything at once
 
 void SeparateStringsTest::LandRandomStrings() {

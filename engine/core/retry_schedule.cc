@@ -46,7 +46,8 @@ WakeRule WakeRuleFor(Core& core, WaitReason reason) {
       // No signal tells that the leader accepts connections again.
       return {.signal = &core.log().progress(), .probe_interval_ns = 10 * kFast};
     case WaitReason::kDiskSpace:
-      return {.probe_interval_ns = 10 * kFast};
+      // A slowed writer's grant may last for only ten milliseconds.
+      return {.probe_interval_ns = 2 * kFast};
     case WaitReason::kMemory:
       // Each retry evicts keys itself, and the limit on a stall is only checked by a retry.
       return {.probe_interval_ns = kFast};

@@ -22,8 +22,7 @@ namespace {
 
 constexpr int64_t kLimitedLookNs = 1'000'000'000;
 constexpr int64_t kUnlimitedLookNs = 10 * kLimitedLookNs;
-// This is also the time between two steps of slowed writers.
-constexpr std::chrono::milliseconds kWaitingWatchPause{40};
+constexpr std::chrono::milliseconds kActiveWatchPause{40};
 constexpr std::chrono::milliseconds kIdleWatchPause{100};
 constexpr std::chrono::seconds kLongestDeletionWait{1};
 // Writers cannot use this much between two measurements, so their bytes need not be counted.
@@ -352,9 +351,12 @@ PeriodicThread::Duration DiskLimit::Watch() {
   Follow();
   const DiskLedger ledger = Ledger();
   std::chrono::milliseconds pause = WatchPause(ledger);
-  if (!written) pause = std::max(pause, active ? kWaitingWatchPause : kIdleWatchPause);
+  if (!written) pause = std::max(pause, active ? kActiveWatchPause : kIdleWatchPause);
   if (tier_ != nullptr) {
-    if (tier_->HoldsWriters()) pause = kWaitingWatchPause;
+    if (tier_->HoldsWriters()) {
+      const MutexLock lock(mutex_);
+      pause = pacer_.pause();
+    }
     HoldDeletions(ledger.IsTight() && meter_->HasBorrower() && ledger.DeletionsMustWait());
   }
   reclaim_->Follow(ledger);

@@ -9,8 +9,8 @@ namespace holdfast {
 
 uint64_t WriterPacer::Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted,
                                 Time now, uint64_t largest_step) {
-  // The allowance of a large limit would slow nobody.
-  constexpr uint64_t kMostPacedAllowanceBytes = uint64_t{64} << 20;
+  // This only keeps the products below from overflowing.
+  constexpr uint64_t kMostPacedAllowanceBytes = uint64_t{1} << 40;
   // Credit that is not used does not pile up beyond what this time earns.
   constexpr std::chrono::microseconds kLongestStep{125'000};
   constexpr std::chrono::microseconds kTimePerAllowance{800'000};
@@ -33,8 +33,13 @@ uint64_t WriterPacer::Allowance(DiskAdmission admission, uint64_t allowance, uin
     credit_bytes_ -= static_cast<int64_t>(used);
   }
   reserved_ = admission == DiskAdmission::kSlowed ? static_cast<uint64_t>(most / 2) : 0;
+  pause_ = kLongestPause;
   if (admission != DiskAdmission::kSlowed) return is_open ? allowance : 0;
 
+  // A small step has to come more often, or the writers would stay below their pace.
+  pause_ = std::clamp(std::chrono::duration_cast<std::chrono::milliseconds>(
+                          kTimePerAllowance * (most / 2) / (paced + 1)),
+                      kShortestPause, kLongestPause);
   const int64_t earned = paced * std::min(elapsed, kLongestStep) / kTimePerAllowance;
   credit_bytes_ =
       now - last_credit_ >= kLongestDebt ? most : std::min(credit_bytes_ + earned, most);

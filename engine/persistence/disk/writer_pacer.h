@@ -15,6 +15,8 @@ namespace holdfast {
 class WriterPacer {
  public:
   using Time = std::chrono::steady_clock::time_point;
+  static constexpr std::chrono::milliseconds kShortestPause{10};
+  static constexpr std::chrono::milliseconds kLongestPause{40};
 
   // Returns the bytes that may be admitted beyond `admitted`, which is DiskUsage::admitted. It is
   // called for every admission, and the result is never more than `allowance`. For slowed writers,
@@ -23,11 +25,14 @@ class WriterPacer {
                      uint64_t largest_step = UINT64_MAX);
   // So much of the credit is kept for the writers that have waited longest.
   uint64_t reserved() const { return reserved_; }
+  // Waiting writers need the next call after this time.
+  std::chrono::milliseconds pause() const { return pause_; }
 
  private:
   bool was_open_ = true;
   uint64_t admitted_ = 0;
   uint64_t reserved_ = 0;
+  std::chrono::milliseconds pause_ = kLongestPause;
   int64_t credit_bytes_ = 0;  // It is negative after a command that was larger than the credit.
   Time last_call_;
   Time last_credit_;  // Writers were last allowed something at this time.

@@ -71,7 +71,7 @@ TEST_F(RetryScheduleTest, TheEarliestDeadlineCounts) {
 
 TEST_F(RetryScheduleTest, ProbesCostTheSameForAnyNumberOfWaitersAndReachThemAll) {
   constexpr int64_t kRounds = 100;
-  constexpr int64_t kIntervalNs = 10 * kMs;
+  constexpr int64_t kIntervalNs = 2 * kMs;
   for (uint64_t id = 0; id < kRounds * RetrySchedule::kProbeSize; ++id)
     Park(id, {.reason = WaitReason::kDiskSpace});
   std::set<uint64_t> tried;

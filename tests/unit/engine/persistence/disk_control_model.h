@@ -292,7 +292,8 @@ class DiskControlModel {
     holds_deletions_ = (in_round_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();
     if (ledger.SnapshotDue(in_round_ || stepping_)) StartSave();
     const int64_t open_ms = last_write_ms_ == seen_.now_ms ? 20 : 100;
-    next_watch_ms_ = seen_.now_ms + (seen_.admission == DiskAdmission::kOpen ? open_ms : 40);
+    next_watch_ms_ =
+        seen_.now_ms + (seen_.admission == DiskAdmission::kOpen ? open_ms : pacer_.pause().count());
   }
 
   uint64_t LiveBytes() const { return std::min(Whole(Keys() * bytes_per_key_), usage_.tier); }

@@ -72,7 +72,19 @@ TEST_F(WriterPacerTest, TheNumberOfCallsDoesNotChangeTheRate) {
 TEST_F(WriterPacerTest, UnusedCreditIsBounded) {
   for (int i = 0; i < 100; ++i) Step(DiskAdmission::kSlowed);
   EXPECT_EQ(Step(DiskAdmission::kSlowed, 60'000), kMostCredit);
-  EXPECT_LT(Step(DiskAdmission::kSlowed, 60'000, UINT64_MAX), uint64_t{16} << 20);
+  EXPECT_EQ(Step(DiskAdmission::kSlowed, 60'000, 200 * kAllowance), 200 * kMostCredit);
+}
+
+TEST_F(WriterPacerTest, SmallStepsComeOftenEnoughForThePace) {
+  const auto pause_ms = [this](uint64_t largest_step) {
+    pacer_.Allowance(DiskAdmission::kSlowed, kAllowance, admitted_, now_, largest_step);
+    return pacer_.pause().count();
+  };
+  EXPECT_EQ(pause_ms(UINT64_MAX), kStepMs);
+  EXPECT_NEAR(static_cast<double>(pause_ms(kStepBytes)), kStepMs / 2.0, 1);
+  EXPECT_EQ(pause_ms(1000), WriterPacer::kShortestPause.count());
+  Step(DiskAdmission::kHeld);
+  EXPECT_EQ(pacer_.pause(), WriterPacer::kLongestPause);
 }
 
 TEST_F(WriterPacerTest, ASlowdownBeginsWithoutDebtAndWithFullCredit) {

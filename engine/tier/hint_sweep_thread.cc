@@ -11,6 +11,8 @@ namespace holdfast {
 namespace {
 
 constexpr std::chrono::seconds kIdleHintSweepPause{1};
+// A cache that is restarted again and again would otherwise fill up with the hints of evicted keys.
+constexpr std::chrono::milliseconds kFirstHintSweepPause{50};
 constexpr std::chrono::milliseconds kShortestHintSweepPause{5};
 
 snapshot::ExpirySweep::Keys CountExpiringKeys(keyspace::Keyspace& keyspace) {
@@ -29,7 +31,7 @@ snapshot::ExpirySweep::Keys CountExpiringKeys(keyspace::Keyspace& keyspace) {
 void HintSweepThread::Start() {
   thread_.Start({.name = "cold-hints",
                  .step = [this] { return Step(); },
-                 .first_pause = kIdleHintSweepPause});
+                 .first_pause = kFirstHintSweepPause});
 }
 
 void HintSweepThread::NoteExpired(size_t keys) {
@@ -60,7 +62,7 @@ void HintSweepThread::CleanUpAfterExpiry() {
 HintSweepThread::Duration HintSweepThread::Step() {
   using Backlog = snapshot::ExpirySweep::Backlog;
   CleanUpAfterExpiry();
-  if (core_.loading()) return kIdleHintSweepPause;
+  if (core_.loading()) return kFirstHintSweepPause;
   const auto started = std::chrono::steady_clock::now();
   const Backlog backlog = sweep_.Step([this] { return CountExpiringKeys(core_.keyspace()); });
   if (backlog == Backlog::kNone) return kIdleHintSweepPause;

@@ -397,6 +397,7 @@ LiveTierLayout LiveTier::Layout() const {
   const uint64_t postponed = std::min(left_bytes, database_->piece_cleaner->postponed_bytes());
   layout.unmerged_bytes += unmerged_piece_bytes + postponed;
   layout.tolerated_bytes = left_bytes - postponed;
+  HF_CHECK(layout.unmerged_bytes + layout.tolerated_bytes <= layout.bytes);
   return layout;
 }
 

@@ -16,7 +16,6 @@
 #include "engine/keyspace/shard_residency.h"
 #include "engine/keyspace/shard_size.h"
 #include "engine/tier/cold_tier.h"
-#include "holdfast/check.h"
 #include "snapshot/rocks/after_snapshot.h"
 
 namespace holdfast {
@@ -32,7 +31,6 @@ constexpr size_t kHintsPerStep = 8192;
 constexpr uint64_t kHintsPartOfLimit = 32;
 
 uint64_t MergedLiveBytes(const snapshot::LiveTierLayout& layout) {
-  HF_CHECK(layout.unmerged_bytes + layout.tolerated_bytes <= layout.bytes);
   return layout.bytes - layout.unmerged_bytes - layout.tolerated_bytes;
 }
 

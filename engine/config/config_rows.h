@@ -356,7 +356,7 @@ inline constexpr ConfigRow kRows[] = {
          "data, and `drop-coldest` deletes cold keys in the order of `maxmemory-policy`."),
     Memory("compaction-rate-limit", "", 0, 100'000'000, kKeptIfSet,
            "Maximum bytes per second that compactions of the cold tier may write. 0 means no "
-           "limit. Unless you set it, it does not apply while writes wait for disk space."),
+           "limit. The default does not apply while a disk limit slows or stops writes."),
     Bool("warmup", "", true, 0,
          "After a restart, load the keys that were hot back into memory in the background."),
     Memory("cold-collection-limit", "", 0, 0, 0,

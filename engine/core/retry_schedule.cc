@@ -46,7 +46,7 @@ WakeRule WakeRuleFor(Core& core, WaitReason reason) {
       // No signal tells that the leader accepts connections again.
       return {.signal = &core.log().progress(), .probe_interval_ns = 10 * kFast};
     case WaitReason::kDiskSpace:
-      // A slowed writer's grant may last for only ten milliseconds.
+      // Slowed writers get a new grant as often as every 16 ms, and should not miss much of it.
       return {.probe_interval_ns = 2 * kFast};
     case WaitReason::kMemory:
       // Each retry evicts keys itself, and the limit on a stall is only checked by a retry.

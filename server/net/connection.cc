@@ -147,8 +147,8 @@ void Connection::DropOutput() {
   PublishSizes();
 }
 
-// The client must see the end before CLIENT KILL replies. Otherwise it could send another command,
-// and would not know whether that has run. Only the owner's thread can end a TLS session properly.
+// A command that is sent after CLIENT KILL has replied must not run, so the socket ends at once.
+// Only the owner's thread can end a TLS session properly.
 void Connection::Close(bool after_reply) {
   using Kind = mail::Letter::Kind;
   if (!after_reply && !addresses_.tls && !InTunnel()) ::shutdown(fd_, SHUT_RDWR);

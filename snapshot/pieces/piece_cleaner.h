@@ -49,7 +49,7 @@ class PieceCleaner {
   // works as with kSteady. The fullest tables thus wait until more of them has died.
   Status Run(Effort effort, const std::function<Status()>& between = nullptr,
              uint64_t postponable_bytes = 0);
-  // The last Run has left so many dead bytes only because it was allowed to postpone them.
+  // The last Run has left this many dead bytes only because it was allowed to postpone them.
   uint64_t postponed_bytes() const { return postponed_bytes_.load(); }
 
   // Returns the tables whose strings an eviction should look at next, and moves them to the end of

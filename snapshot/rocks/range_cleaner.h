@@ -40,7 +40,7 @@ class RangeCleaner {
     // them, and returns how many bytes may be written. Without it, every job is assumed to fit.
     std::function<Result<uint64_t>(uint64_t wanted_bytes)> room = nullptr;
     std::function<Status()> after_job = nullptr;  // An error ends the work.
-    // It gets the size of the tier without its dead pieces, and returns how many bytes of those
+    // It gets the size of the tier without its dead pieces, and returns how many dead bytes
     // MergeAll may leave for the next pass.
     std::function<uint64_t(uint64_t live_bytes)> postponable = nullptr;
   };

@@ -339,7 +339,7 @@ uint64_t DiskLedger::ForLanding() const {
 }
 
 // A table of strings is cheaper to clean the longer it waits. But each compaction rewrites all
-// rows, so at least half of the room until the next one is freed.
+// rows, so it must free at least half of the room that writers have before the next one.
 uint64_t DiskLedger::ForDeadStrings(uint64_t live_bytes) const {
   if (in_.drops || !in_.can_reclaim) return 0;
   Inputs compacted = in_;

@@ -84,7 +84,7 @@ class DiskLedger {
   uint64_t ForLanding() const;
   // `max-disk` does not count the zeros ahead of the log, so they have to fit into its margin.
   uint64_t ForPreallocation() const { return limit_ / 128; }
-  // A compaction that could shrink the tier to `live_bytes` may leave so many dead bytes in it.
+  // A compaction that could shrink the tier to `live_bytes` may leave this many dead bytes in it.
   uint64_t ForDeadStrings(uint64_t live_bytes) const;
   uint64_t ForUseRecord() const;
   uint64_t ForHistory() const;

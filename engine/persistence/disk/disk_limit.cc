@@ -41,9 +41,9 @@ std::chrono::milliseconds WatchPause(const DiskLedger& ledger) {
       std::clamp(ledger.limit() / kLimitBytesPerMs, kShortestMs, most_ms));
 }
 
-// The default keeps background work out of the clients' way, so they must not have to wait for it.
-int64_t CompactionRate(const config::Config& config, bool writers_wait) {
-  if (writers_wait && !config.IsChosen("compaction-rate-limit")) return 0;
+// The default exists to protect clients, so it is lifted while compactions slow their writes.
+int64_t CompactionRate(const config::Config& config, bool slows_writers) {
+  if (slows_writers && !config.IsChosen("compaction-rate-limit")) return 0;
   return config.Integer("compaction-rate-limit");
 }
 

@@ -65,6 +65,8 @@ Status FullSync::Run() {
   keeps_file_ = persistence_.sync_file().IsWanted();
   Status replaced = Replace();
   if (keeps_file_) persistence_.sync_file().EndTransfer();
+  if (!replaced && replaced.error().code == ErrorCode::kNoSpace && !core.in_memory())
+    persistence_.disk_guard().limit().MakeRoomForOtherFiles();
   HF_TRY_STATUS(std::move(replaced));
   core.Report(LogLevel::kNotice, fmt::format("Replication: the full synchronization took {} ms",
                                              core.clock().MonotonicMs() - started_ms));

@@ -360,6 +360,26 @@ def case_small_stream_outlasts_a_full_volume(binary, _folder):
             expect("one synchronization was enough", syncs(primary) == (1, 0))
 
 
+def case_older_checkpoint_makes_room_for_the_rdb_file(binary, _folder):
+    """No write reaches the replica, so only the failed transfer can cause a snapshot."""
+    volume = small_volume(128)
+    if not volume:
+        return
+    flags = NO_LOG + ["--maxmemory", "64mb", "--snapshot-keep", "2"]
+    with contextlib.closing(volume), \
+            ServerProcess(binary, NO_LOG, tls=False) as primary, \
+            ServerProcess(binary, flags, volume.path, tls=False) as replica:
+        fill(primary, 24)
+        fill(replica, 40)
+        for command in ("SAVE", "FLUSHALL", "SAVE"):
+            run(replica, command)
+        Neighbour(volume).fill(left=20 * MEGABYTE)
+        follow(replica, primary)
+        catch_up(primary, replica)
+        expect("the first transfer did not fit", "was not received" in replica.output())
+        expect("all keys are there", expect_equal(primary, replica) == 24 * 16)
+
+
 if __name__ == "__main__":
     with contextlib.suppress(Skipped):
         enter_mount_namespace()

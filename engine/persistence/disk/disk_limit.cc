@@ -151,6 +151,14 @@ Result<uint64_t> DiskLimit::CheckRoomBesideStore(uint64_t bytes, std::string_vie
                   what));
 }
 
+void DiskLimit::MakeRoomForOtherFiles() {
+  meter_->Measure();
+  const DiskLedger ledger = Ledger();
+  if (tier_ != nullptr && ledger.IsTight() && meter_->SnapshotsHelp(ledger.usage()) &&
+      ledger.usage().outside > ledger.workspace().TableBytes())
+    static_cast<void>(scheduler_.StartSave(false, SaveOrigin::kFullDisk));
+}
+
 void DiskLimit::CountSuspension(int change) {
   suspensions_ += change;
   Follow();

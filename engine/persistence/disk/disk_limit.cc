@@ -184,12 +184,16 @@ void DiskLimit::Follow() {
   refuses_.store(max_disk_refuses, std::memory_order_relaxed);
   volume_refuses_.store(volume_refuses, std::memory_order_relaxed);
   WriteVerdict& verdict = core_.write_verdict();
-  verdict.Set(WriteVerdict::kNoRoom, max_disk_refuses);
-  verdict.Set(WriteVerdict::kVolumeIsFull, volume_refuses);
-  verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && ledger.IsExhausted());
+  // Refused writers have no bound. So a refusal begins before the bound is lifted, and ends only
+  // after it is set again.
+  if (max_disk_refuses) verdict.Set(WriteVerdict::kNoRoom, true);
+  if (volume_refuses) verdict.Set(WriteVerdict::kVolumeIsFull, true);
   SetAllowances(ledger,
                 pacer_.Allowance(admission, granted_bytes, usage.admitted, now, largest_step),
                 refuses);
+  verdict.Set(WriteVerdict::kNoRoom, max_disk_refuses);
+  verdict.Set(WriteVerdict::kVolumeIsFull, volume_refuses);
+  verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && ledger.IsExhausted());
   if (tier_ == nullptr) return;
   if (aof::LogFront* log = core_.log().active()) log->BoundPreallocation(ledger.ForPreallocation());
   tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);

@@ -10,6 +10,7 @@
 #include "aof/check/log_target.h"
 #include "aof/read/log_reader.h"
 #include "aof/read/log_recovery.h"
+#include "engine/support/file_name.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -30,8 +31,6 @@ class NoVisitor final : public CheckpointVisitor {
     return {};
   }
 };
-
-std::string FileNameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 // Where the entry stands among the manifest's.
 size_t IndexOf(const LogLocation& location) {

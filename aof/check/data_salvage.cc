@@ -8,6 +8,7 @@
 
 #include "aof/check/log_target.h"
 #include "aof/read/salvage_files.h"
+#include "engine/support/file_name.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -24,12 +25,10 @@ uint64_t BytesOfSalvageInput(FileSystem& fs, const std::string& path) {
   return file ? (*file)->Size().value_or(0) : 0;
 }
 
-std::string LastNameOfPath(const std::string& path) { return path.substr(path.rfind('/') + 1); }
-
 // A log directory may have been copied out of its data directory, and then stands for that too.
 Result<std::string> DataDirectoryAround(FileSystem& fs, const std::string& log_directory) {
   std::string parent = log_directory == "." ? ".." : DirectoryOf(log_directory);
-  if (LastNameOfPath(log_directory) == "appendonlydir" ||
+  if (FileNameOf(log_directory) == "appendonlydir" ||
       HF_TRY(fs.Exists(JoinPath(parent, "holdfast.lock"))))
     return parent;
   return log_directory;
@@ -174,7 +173,7 @@ Result<std::string> DataSalvage::SetDamagedFilesAside(const LogLocation& locatio
   HF_TRY_STATUS(fs_.CreateDirectory(damaged));
   HF_TRY_STATUS(fs_.CreateDirectory(aside));
   for (const std::string& path : data.damaged_files) {
-    std::string kept = JoinPath(aside, LastNameOfPath(path));
+    std::string kept = JoinPath(aside, FileNameOf(path));
     HF_TRY_STATUS(fs_.Rename(path, kept));
     NoteKept(std::move(kept));
   }
@@ -209,7 +208,7 @@ Status DataSalvage::RemoveReplacedFiles(const LogLocation& location, const Manif
   for (const LogSource& source : location.sources) {
     HF_CHECK(source.listed);
     if (keep_log_in.empty()) break;
-    std::string kept = JoinPath(keep_log_in, LastNameOfPath(source.path));
+    std::string kept = JoinPath(keep_log_in, FileNameOf(source.path));
     HF_TRY_STATUS(fs_.Rename(source.path, kept));
     NoteKept(std::move(kept));
   }

@@ -9,6 +9,7 @@
 
 #include "aof/read/single_file.h"
 #include "aof/volume_quirks.h"
+#include "engine/support/file_name.h"
 #include "holdfast/number.h"
 
 namespace holdfast::aof {
@@ -18,8 +19,6 @@ constexpr std::string_view kManifestEnd = ".manifest";
 constexpr std::string_view kLockName = "holdfast.lock";
 constexpr char kUsualDirectory[] = "appendonlydir";
 constexpr char kUsualFile[] = "appendonly.aof";
-
-std::string LastPathPart(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 Result<std::string> Head(FileSystem& fs, const std::string& path) {
   const auto file = HF_TRY(fs.Open(path, {}));
@@ -61,7 +60,7 @@ Result<LogTarget> OfManifest(FileSystem& fs, const std::string& path) {
 Result<LogTarget> OfFile(FileSystem& fs, const std::string& path) {
   LogTarget target;
   target.location.directory = DirectoryOf(path);
-  const bool base = LastPathPart(path).find(".base.") != std::string::npos;
+  const bool base = FileNameOf(path).find(".base.") != std::string::npos;
   target.location.sources.push_back({path, base, true, std::nullopt});
   if (base) return target;
   const std::string head = HF_TRY(Head(fs, path));
@@ -200,7 +199,7 @@ bool IsForeignText(std::string_view head) {
 
 Status RefuseForeignFile(FileSystem& fs, const std::string& path) {
   constexpr size_t kInspectedBytes = size_t{64} << 10;
-  const std::string name = LastPathPart(path);
+  const std::string name = FileNameOf(path);
   if (name.contains(".aof") || name.contains(".rdb") || !HF_TRY(fs.Exists(path)) ||
       HF_TRY(fs.IsDirectory(path)))
     return {};
@@ -215,7 +214,7 @@ Status RefuseForeignFile(FileSystem& fs, const std::string& path) {
 }
 
 std::string AppendFilenameIn(const std::string& manifest_path) {
-  const std::string name = LastPathPart(manifest_path);
+  const std::string name = FileNameOf(manifest_path);
   return name.ends_with(kManifestEnd) ? name.substr(0, name.size() - kManifestEnd.size()) : "";
 }
 
@@ -226,7 +225,7 @@ Result<std::optional<std::string>> FindManifest(FileSystem& fs, const std::strin
   }
   if (path.ends_with(kManifestEnd) && !HF_TRY(fs.Exists(path))) {
     for (const std::string& implied : HF_TRY(ImpliedManifests(fs, DirectoryOf(path)))) {
-      if (LastPathPart(implied) == LastPathPart(path)) return path;
+      if (FileNameOf(implied) == FileNameOf(path)) return path;
     }
   }
   if (LooksLikeManifest(path, HF_TRY(Head(fs, path)))) return path;

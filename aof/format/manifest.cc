@@ -8,6 +8,7 @@
 
 #include "aof/format/crc32c.h"
 #include "aof/format/request_parser.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "holdfast/text.h"
@@ -29,40 +30,6 @@ bool IsPrintable(char c) { return c >= ' ' && c <= '~'; }
 bool NeedsQuotes(std::string_view name) {
   return std::ranges::any_of(
       name, [](char c) { return std::string_view("\\\"' ").contains(c) || !IsPrintable(c); });
-}
-
-std::string Quoted(std::string_view name) {
-  std::string out = "\"";
-  for (char c : name) {
-    switch (c) {
-      case '\\':
-      case '"':
-        (out += '\\') += c;
-        break;
-      case '\n':
-        out += "\\n";
-        break;
-      case '\r':
-        out += "\\r";
-        break;
-      case '\t':
-        out += "\\t";
-        break;
-      case '\a':
-        out += "\\a";
-        break;
-      case '\b':
-        out += "\\b";
-        break;
-      default:
-        if (IsPrintable(c)) {
-          out += c;
-        } else {
-          out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-        }
-    }
-  }
-  return out += '"';
 }
 
 // Exactly 2 * bytes lower-case hex digits.
@@ -331,7 +298,7 @@ Status AppendFileLine(std::string& out, const LogFileEntry& entry, bool annotate
     out += fmt::format("#HF:id={:016x}\n", *entry.id);
   }
   std::string line = fmt::format("file {} seq {} type {}",
-                                 NeedsQuotes(entry.name) ? Quoted(entry.name) : entry.name,
+                                 NeedsQuotes(entry.name) ? DoubleQuoted(entry.name) : entry.name,
                                  entry.sequence, static_cast<char>(entry.type));
   if (log_sequence) line += fmt::format(" log {}", *log_sequence);
   if (retained) line.insert(0, kRetainedPrefix);

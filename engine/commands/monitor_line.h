@@ -15,7 +15,4 @@ struct CommandSpec;
 std::string MonitorLine(const Session& session, const CommandSpec& spec,
                         std::span<const std::string_view> args, UnixMs now_ms);
 
-// Appends `text` in double quotes, with Redis's escapes.
-void AppendQuoted(std::string& out, std::string_view text);
-
 }  // namespace holdfast::commands

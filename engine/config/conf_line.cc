@@ -1,19 +1,12 @@
 #include "engine/config/conf_line.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
+#include "engine/support/printable.h"
 #include "holdfast/quoted.h"
 
 namespace holdfast::config {
 namespace {
-
-struct Escape {
-  char letter;
-  char byte;
-};
-constexpr Escape kEscapes[] = {{'n', '\n'}, {'r', '\r'}, {'t', '\t'}, {'b', '\b'}, {'a', '\a'}};
 
 // Reads the word at `at`, and advances `at` to its end. Returns nothing if quotes do not balance.
 // Unlike in an inline request, any white space ends a word, and so does a zero byte.
@@ -61,28 +54,7 @@ std::optional<std::vector<std::string>> SplitConfLine(std::string_view line) {
   return SplitArguments(spaced);
 }
 
-std::string QuoteArgument(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      quoted += '\\';
-      quoted += c;
-      continue;
-    }
-    const auto* escape = std::begin(kEscapes);
-    while (escape != std::end(kEscapes) && escape->byte != c) ++escape;
-    if (escape != std::end(kEscapes)) {
-      quoted += '\\';
-      quoted += escape->letter;
-    } else if (c >= ' ' && c <= '~') {
-      quoted += c;
-    } else {
-      quoted += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-    }
-  }
-  quoted += '"';
-  return quoted;
-}
+std::string QuoteArgument(std::string_view text) { return DoubleQuoted(text); }
 
 std::string_view TrimLine(std::string_view line) {
   constexpr std::string_view kBlank = " \t\r\n";

@@ -49,6 +49,23 @@ std::string PrintableUtf8(std::string_view bytes) {
   return text;
 }
 
+std::string DoubleQuoted(std::string_view bytes) {
+  constexpr std::string_view kEscaped = "\\\"\n\r\t\a\b";
+  constexpr std::string_view kLetters = "\\\"nrtab";
+  std::string text = "\"";
+  for (const char c : bytes) {
+    if (c >= ' ' && c <= '~' && c != '\\' && c != '"') {
+      text += c;
+    } else if (const size_t escape = kEscaped.find(c); escape != std::string_view::npos) {
+      text += {'\\', kLetters[escape]};
+    } else {
+      AppendHexEscape(text, c);
+    }
+  }
+  text += '"';
+  return text;
+}
+
 std::string CopyWithoutBreaks(std::string_view text) {
   std::string line(text);
   std::ranges::replace_if(line, [](char c) { return c == '\r' || c == '\n'; }, ' ');

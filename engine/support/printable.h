@@ -16,6 +16,8 @@ std::string PrintableExcerpt(std::string_view bytes, size_t most_bytes = 400);
 // Returns valid UTF-8. Control characters, marks that change the direction of text, and bytes that
 // are not UTF-8 become \xNN, and a backslash is doubled, so different inputs stay different.
 std::string PrintableUtf8(std::string_view bytes);
+// Puts the bytes in double quotes, with the escapes that Redis writes and reads.
+std::string DoubleQuoted(std::string_view bytes);
 // Replaces each CR and LF with a space, so that the text fits one line of a reply.
 std::string CopyWithoutBreaks(std::string_view text);
 // Returns two lower-case hexadecimal digits for each byte.

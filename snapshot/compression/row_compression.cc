@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 
+#include "engine/support/file_name.h"
 #include "holdfast/check.h"
 #include "snapshot/compression/row_packer.h"
 #include "snapshot/format/column_families.h"
@@ -24,8 +25,6 @@ constexpr uint64_t kCountedPartOutsideRows = 8;
 constexpr uint64_t kIdleSavingPercent = 10;
 // Neither is worth the trouble for less.
 constexpr uint64_t kLeastRowSavingBytes = uint64_t{256} << 10;
-
-std::string TableNameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 class PackingFilter final : public rocksdb::CompactionFilter {
  public:
@@ -165,7 +164,7 @@ void RowCompression::AddTable(const std::string& path, const RowSummary& summary
       .block_saving_bytes = summary.block_saving_bytes,
       .unused_saving_bytes = summary.has_compressed_blocks ? 0 : summary.block_saving_bytes,
       .unfinished_bytes = summary.unfinished_bytes};
-  if (!tables_.emplace(TableNameOf(path), table).second) return;
+  if (!tables_.emplace(FileNameOf(path), table).second) return;
   totals_.finished_bytes += table.finished_bytes;
   totals_.block_saving_bytes += table.block_saving_bytes;
   totals_.unused_saving_bytes += table.unused_saving_bytes;
@@ -191,7 +190,7 @@ void RowCompression::OnExternalFileIngested(rocksdb::DB* database,
 
 void RowCompression::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
   const MutexLock lock(mutex_);
-  const auto found = tables_.find(TableNameOf(info.file_path));
+  const auto found = tables_.find(FileNameOf(info.file_path));
   if (found == tables_.end()) return;
   const Totals& table = found->second;
   HF_CHECK(table.unused_saving_bytes <= table.block_saving_bytes);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/support/file_name.h"
 #include "holdfast/check.h"
 
 namespace holdfast::snapshot {
@@ -15,8 +16,6 @@ std::string_view WithoutSlashes(std::string_view path) {
   while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
   return path;
 }
-
-std::string_view NameOf(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
 // Tables are on the disk.
 bool IsNote(std::string_view name) {
@@ -117,7 +116,7 @@ bool MemoryFiles::IsDirectory(std::string_view path) const {
 }
 
 bool MemoryFiles::Own(std::string_view path) const {
-  const std::string_view name = NameOf(path);
+  const std::string name = FileNameOf(path);
   return name.size() < path.size() && IsNote(name) &&
          IsDirectory(path.substr(0, path.size() - name.size()));
 }
@@ -125,7 +124,7 @@ bool MemoryFiles::Own(std::string_view path) const {
 std::shared_ptr<Content> MemoryFiles::Find(std::string_view path) const {
   HF_CHECK(Own(path));
   const std::lock_guard lock(mutex_);
-  const auto found = files_.find(NameOf(path));
+  const auto found = files_.find(FileNameOf(path));
   return found == files_.end() ? nullptr : found->second;
 }
 
@@ -133,7 +132,7 @@ std::unique_ptr<rocksdb::FSWritableFile> MemoryFiles::Create(std::string_view pa
   HF_CHECK(Own(path));
   auto content = std::make_shared<Content>();
   const std::lock_guard lock(mutex_);
-  files_.insert_or_assign(std::string(NameOf(path)), content);
+  files_.insert_or_assign(FileNameOf(path), content);
   return std::make_unique<Writer>(std::move(content));
 }
 
@@ -163,7 +162,7 @@ IOStatus MemoryFiles::Size(std::string_view path, uint64_t* bytes) {
 IOStatus MemoryFiles::Delete(std::string_view path) {
   HF_CHECK(Own(path));
   const std::lock_guard lock(mutex_);
-  const auto found = files_.find(NameOf(path));
+  const auto found = files_.find(FileNameOf(path));
   if (found == files_.end()) return Missing(path);
   files_.erase(found);
   return IOStatus::OK();
@@ -172,11 +171,11 @@ IOStatus MemoryFiles::Delete(std::string_view path) {
 IOStatus MemoryFiles::Rename(std::string_view from, std::string_view to) {
   HF_CHECK(Own(from) && Own(to));
   const std::lock_guard lock(mutex_);
-  const auto found = files_.find(NameOf(from));
+  const auto found = files_.find(FileNameOf(from));
   if (found == files_.end()) return Missing(from);
   std::shared_ptr<Content> content = std::move(found->second);
   files_.erase(found);
-  files_.insert_or_assign(std::string(NameOf(to)), std::move(content));
+  files_.insert_or_assign(FileNameOf(to), std::move(content));
   return IOStatus::OK();
 }
 

@@ -10,6 +10,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "engine/support/file_name.h"
 #include "holdfast/check.h"
 #include "snapshot/env/table_catalog.h"
 #include "snapshot/env/table_files.h"
@@ -31,10 +32,6 @@ constexpr std::chrono::seconds kScrubRetryDelay{30};
 constexpr uint64_t kScrubReadBytes = uint64_t{256} << 10;
 // A table that cannot be read so many times in a row counts as damaged.
 constexpr int kScrubReadAttempts = 3;
-
-std::string_view ScrubbedFileName(std::string_view path) {
-  return path.substr(path.rfind('/') + 1);
-}
 
 }  // namespace
 
@@ -92,7 +89,7 @@ void TableScrub::RestoreOrder() {
   for (const auto line : std::views::split(text, '\n'))
     ranks.emplace(std::string_view(line.begin(), line.end()), ranks.size());
   for (auto& [path, table] : tables_) {
-    if (const auto found = ranks.find(ScrubbedFileName(path)); found != ranks.end())
+    if (const auto found = ranks.find(FileNameOf(path)); found != ranks.end())
       table.due -= Clock::duration(ranks.size() - found->second);
   }
 }
@@ -102,10 +99,10 @@ void TableScrub::SaveOrder() {
   constexpr uint64_t kStepsOfShortPass = 60;
   constexpr uint64_t kLeastFreeBytes = uint64_t{16} << 20;
   if (!std::exchange(order_has_changed_, false)) return;
-  std::vector<std::pair<Clock::time_point, std::string_view>> order;
+  std::vector<std::pair<Clock::time_point, std::string>> order;
   uint64_t all_bytes = 0;
   for (const auto& [path, table] : tables_) {
-    order.emplace_back(table.due, ScrubbedFileName(path));
+    order.emplace_back(table.due, FileNameOf(path));
     all_bytes += table.bytes;
   }
   const TableSwitch& files = database_.repairs->files();
@@ -265,7 +262,7 @@ void TableScrub::Report(const std::string& path, const std::string& damage, bool
                     fmt::format("the scrub found damage in {}: {}", path,
                                 is_read_error ? "the disk cannot read parts of it" : damage)};
   if (table.checkpoint.empty()) {
-    database_.errors->SuspectTable(std::string(ScrubbedFileName(path)), /*checks_disk=*/true);
+    database_.errors->SuspectTable(FileNameOf(path), /*checks_disk=*/true);
     if (!may_pass) database_.errors->Note(error);
   } else if (!may_pass) {
     const MutexLock lock(mutex_);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "engine/support/file_name.h"
 #include "holdfast/check.h"
 #include "snapshot/format/byte_coding.h"
 #include "snapshot/format/key_filter.h"
@@ -14,8 +15,6 @@ namespace {
 
 constexpr uint64_t kMostSparedTableBytes = uint64_t{4} << 20;
 constexpr uint64_t kSpareFiltersBudgetBytes = uint64_t{64} << 10;
-
-std::string NameInTablePath(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 // It covers what the manifest says about the table, so the copy does not pass for another table's.
 uint32_t SpareFilterChecksum(const TableFacts& table, std::string_view filter) {
@@ -96,14 +95,14 @@ void SpareFilters::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info
 }
 
 void SpareFilters::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
-  Forget(NameInTablePath(info.file_path));
+  Forget(FileNameOf(info.file_path));
 }
 
 void SpareFilters::CopyFromNewTable(const std::string& path,
                                     const rocksdb::TableProperties& properties) {
   if (properties.filter_size == 0 || properties.data_size > kMostSparedTableBytes) return;
   const auto bytes = TableBytes::Open(files_->disk(), path);
-  CopyFrom(NameInTablePath(path), *bytes, ReadTableLayout(*bytes, bytes->size()));
+  CopyFrom(FileNameOf(path), *bytes, ReadTableLayout(*bytes, bytes->size()));
 }
 
 void SpareFilters::CopyFrom(const std::string& name, TableBytes& bytes, const TableLayout& layout) {

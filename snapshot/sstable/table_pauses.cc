@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/support/file_name.h"
 #include "snapshot/env/refusing_disk.h"
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/sstable/table_layout.h"
@@ -13,8 +14,6 @@ namespace {
 // A read error may pass, so the first two of them cause hardly any pause.
 constexpr std::chrono::seconds kLeastPauseAfterDamage{30};
 constexpr std::chrono::seconds kLongestTablePause{3600};
-
-std::string FileNameOfTable(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 }  // namespace
 
@@ -30,7 +29,7 @@ void TablePauses::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobIn
   if (job.compaction_reason == rocksdb::CompactionReason::kManualCompaction) return;
   const MutexLock lock(mutex_);
   for (const std::string& path : job.input_files) {
-    const auto found = pauses_.find(FileNameOfTable(path));
+    const auto found = pauses_.find(FileNameOf(path));
     if (found != pauses_.end() && Clock::now() < found->second.until)
       refused_.insert(std::this_thread::get_id());
   }
@@ -41,7 +40,7 @@ void TablePauses::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJ
   if (refused_.erase(std::this_thread::get_id()) != 0 || job.status.ok()) return;
   const std::vector<std::string> named = TablesNamedIn(job.status.ToString());
   for (const std::string& path : job.input_files) {
-    const std::string name = FileNameOfTable(path);
+    const std::string name = FileNameOf(path);
     if (std::ranges::find(named, name) == named.end()) continue;
     Pause& pause = pauses_[name];
     if (job.status.IsCorruption()) pause.next = std::max(pause.next, kLeastPauseAfterDamage);
@@ -51,7 +50,7 @@ void TablePauses::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJ
 }
 
 void TablePauses::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& table) {
-  End(FileNameOfTable(table.file_path));
+  End(FileNameOf(table.file_path));
 }
 
 void TablePauses::End(const std::string& name) {

@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
-#include "engine/commands/monitor_line.h"
 #include "engine/core/core.h"
+#include "engine/support/printable.h"
 
 namespace holdfast {
 
@@ -28,8 +28,7 @@ bool LargeKeyWarnings::IsNew(size_t hash) {
 void LargeKeyWarnings::Warn(int database, std::string_view name, uint64_t bytes, bool spilled) {
   constexpr size_t kLongestShown = 200;
   if (!IsNew(std::hash<std::string_view>{}(name) + static_cast<size_t>(database))) return;
-  std::string shown;
-  commands::AppendQuoted(shown, name.substr(0, kLongestShown));
+  std::string shown = DoubleQuoted(name.substr(0, kLongestShown));
   if (name.size() > kLongestShown) shown += "...";
   core_.Report(
       LogLevel::kWarning,

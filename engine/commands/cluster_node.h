@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "holdfast/result.h"
@@ -26,6 +27,11 @@ inline constexpr uint64_t kMostRecordBytes = uint64_t{4000} << 20;
 inline constexpr uint32_t kFirstLevel = 1;
 inline constexpr uint32_t kSharedSettingsLevel = 2;  // Users and some parameters are in the log.
 inline constexpr uint32_t kNewestLevel = 2;
+
+// A request that gets this error has had no effect. Other nodes and programs, also of older
+// versions, recognize it by its text and then repeat the request, so the text must not change.
+inline constexpr std::string_view kNotLeaderReply = "ERR this node is not the leader";
+inline constexpr std::string_view kNotLeaderSentence = kNotLeaderReply.substr(4);
 
 struct NodeAddress {
   std::string host;        // an IP address or a host name

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/acl/password.h"
+#include "engine/commands/cluster_node.h"
 #include "engine/commands/type_level.h"
 #include "engine/config/policy_substitutes.h"
 #include "engine/core/cluster_role.h"
@@ -26,7 +27,7 @@ std::string RuleOfPassword(std::string_view password) {
 size_t NumberOfThisThread() { return std::hash<std::thread::id>()(std::this_thread::get_id()); }
 
 std::unexpected<Error> NotOnLeader() {
-  return MakeError(ErrorCode::kUnavailable, "this node is not the leader");
+  return MakeError(ErrorCode::kUnavailable, std::string(commands::kNotLeaderSentence));
 }
 
 }  // namespace

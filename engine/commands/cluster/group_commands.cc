@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "engine/commands/cluster/handlers.h"
+#include "engine/commands/cluster_node.h"
 #include "engine/commands/context.h"
 #include "engine/commands/placement.h"
 #include "engine/commands/sharding_node.h"
@@ -21,8 +22,7 @@ void ClusterGroup(CommandContext& ctx) {
   const std::span<const std::string_view> request = ctx.args.subspan(2);
   // Every node says who leads, and it does so at once.
   if (request.front() != "leader") {
-    if (!ctx.services.cluster->Leader().is_self)
-      return ctx.reply.Error("ERR this node is not the leader");
+    if (!ctx.services.cluster->Leader().is_self) return ctx.reply.Error(kNotLeaderReply);
     if (ctx.LeaveToOthers()) return;
   }
   GroupResponse response = ctx.services.sharding->Respond(request);

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <thread>
 
+#include "engine/commands/cluster_node.h"
 #include "engine/support/parse_text.h"
 #include "server/cluster/bootstrap/peer_survey.h"
 #include "server/cluster/cli/node_client.h"
@@ -35,7 +36,7 @@ std::string_view WithoutErrorCode(std::string_view reply) {
 
 bool MeansFailover(const Error& error) {
   const std::string_view text = WithoutErrorCode(error.message);
-  return error.code == ErrorCode::kUnavailable || text.contains("not the leader") ||
+  return error.code == ErrorCode::kUnavailable || text.contains(commands::kNotLeaderSentence) ||
          text.starts_with("UNCERTAIN") || text.starts_with("CLUSTERDOWN") ||
          text.starts_with("LOADING");
 }

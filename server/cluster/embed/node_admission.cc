@@ -13,6 +13,7 @@
 #include "server/cluster/bootstrap/group_node.h"
 #include "server/cluster/node/node_settings.h"
 #include "server/cluster/node/node_setup.h"
+#include "server/cluster/raft/member_changes.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -39,7 +40,7 @@ Result<std::vector<NodeAddress>> OtherPeers(const ClusterOptions& options, const
 // ID of the member that has the address.
 std::optional<std::string_view> MemberWithSameAddress(std::string_view refusal) {
   constexpr size_t kIdDigits = 16;
-  const size_t end = refusal.find(" has the same address");
+  const size_t end = refusal.find(kSameAddressText);
   if (end == std::string_view::npos || end < kIdDigits) return std::nullopt;
   return refusal.substr(end - kIdDigits, kIdDigits);
 }

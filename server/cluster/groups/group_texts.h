@@ -15,8 +15,7 @@
 
 namespace holdfast::cluster {
 
-// A request that gets this error has had no effect.
-inline constexpr std::string_view kNotLeaderSentence = "this node is not the leader";
+using commands::kNotLeaderSentence;
 
 // What one node says about its group's leader.
 struct LeaderNotice {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "aof/read/map_commands.h"
+#include "engine/commands/cluster_node.h"
 #include "engine/core/map_keeper.h"
 #include "engine/core/settings_keeper.h"
 #include "engine/execution/cluster/placement_change.h"
@@ -38,7 +39,7 @@ class LeaderMapStore final : public MapStore {
   // On success the thread has a permit until the end of its turn.
   Status Lead(ThreadState& thread) const {
     if (thread.role.TryLead() && role_.LeadsIn(term_)) return {};
-    return MakeError(ErrorCode::kUnavailable, "this node is not the leader");
+    return MakeError(ErrorCode::kUnavailable, std::string(commands::kNotLeaderSentence));
   }
   Result<ShardPurger::Progress> Purge(const commands::ShardSet& shards, uint64_t map_version)
       HF_REQUIRES(purge_mutex_);

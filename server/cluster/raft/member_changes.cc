@@ -38,9 +38,9 @@ Status CheckNewcomer(const Members& members, const JoinRequest& request) {
         member.address.peer_port != request.address.peer_port)
       continue;
     return MakeError(ErrorCode::kInvalidArgument,
-                     fmt::format("the member {0:016x} has the same address: remove it with "
+                     fmt::format("the member {0:016x}{1}: remove it with "
                                  "'cluster remove {0:016x}', or join with 'cluster replace'",
-                                 member.id));
+                                 member.id, kSameAddressText));
   }
   return {};
 }

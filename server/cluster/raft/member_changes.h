@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "holdfast/result.h"
 #include "server/cluster/log/members.h"
@@ -13,6 +14,10 @@
 #include "server/cluster/raft/roster.h"
 
 namespace holdfast::cluster {
+
+// This follows a member's ID in the refusal of a node that has the member's address. Embedded
+// nodes, also of older versions, look for it, so the text must not change.
+inline constexpr std::string_view kSameAddressText = " has the same address";
 
 // These return the new members, or nothing if there is nothing to do for now. An error is the
 // reason why the request can never succeed.

@@ -206,7 +206,7 @@ Outcome TwinServer::WaitOrDecline(const PreparedCommand& command) {
     Decline();
   } else {
     RefuseUnrun(executor_, connection_, command,
-                may_lead ? kClusterDownText : "ERR this node is not the leader");
+                may_lead ? kClusterDownText : commands::kNotLeaderReply);
   }
   return Outcome::kReplied;
 }

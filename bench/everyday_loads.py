@@ -4,8 +4,10 @@ import hashlib
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from scripts import LIMITER
-
+LIMITER = """local count = redis.call('INCR', KEYS[1])
+if count == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end
+if count > tonumber(ARGV[2]) then return {0, redis.call('TTL', KEYS[1])} end
+return {1, tonumber(ARGV[2]) - count}"""
 QUEUE = """local id = redis.call('INCR', KEYS[1])
 redis.call('HSET', KEYS[2], 'data', ARGV[1], 'id', id)
 redis.call('LPUSH', KEYS[3], id)

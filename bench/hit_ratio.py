@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Hit ratios of the eviction policies on real traces, with the bars that the default must reach.
 
-  bench/hit_ratio.py [TRACES]     a folder of NAME.u64.zst (default: $HOLDFAST_TRACES, ../shared/traces)
+  bench/hit_ratio.py TRACES       a folder of NAME.u64.zst, which $HOLDFAST_TRACES may name instead
   bench/hit_ratio.py --sized      the traces whose values have sizes (sized_traces.py)
   bench/hit_ratio.py --shards 1   one shard instead of as many (up to 256) as have 64 entries each
   bench/hit_ratio.py --also P2.lis.zst P12.lis.zst --policies s3fifo exact
@@ -172,8 +172,8 @@ def judge(trace, size, ratio, known):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    parser.add_argument("traces", nargs="?", default=os.environ.get(
-        "HOLDFAST_TRACES", os.path.join(REPOSITORY, "..", "shared", "traces")))
+    folder = os.environ.get("HOLDFAST_TRACES")
+    parser.add_argument("traces", nargs="?" if folder else None, default=folder)
     parser.add_argument("--shards", type=int, default=0)
     parser.add_argument("--program", default=os.path.join(REPOSITORY, "build", "bench", "bench",
                                                           "hit_ratio_bench"))

@@ -19,6 +19,7 @@
 
 #include "bench/stores/compared_store.h"
 #include "holdfast/check.h"
+#include "snapshot/format/opened_database.h"
 
 namespace holdfast::bench {
 
@@ -67,9 +68,9 @@ class RocksDbStore final : public ComparedStore {
     options.compression = rocksdb::kNoCompression;
     // Holdfast's automatic rewrites are off as well.
     options.disable_auto_compactions = true;
-    rocksdb::DB* opened = nullptr;
+    snapshot::OpenedDatabase opened = nullptr;
     HF_CHECK(rocksdb::DB::Open(options, directory, &opened).ok());
-    db_.reset(opened);
+    db_ = snapshot::TakeDatabase(opened);
 
     // One sorted file is the fastest way to load the data, and the best layout for reading it.
     const std::string path = directory + "/load";

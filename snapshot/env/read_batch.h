@@ -50,7 +50,7 @@ class BackgroundReads {
   const bool was_background_;
 };
 
-// A file as a batch sees it. Any thread may call it.
+// A batch uses a file through this interface. Any thread may call it.
 class BatchedFile {
  public:
   virtual ~BatchedFile() = default;

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/version.h>
 
 #include <cerrno>
 #include <cstdarg>
@@ -80,6 +81,14 @@ class TierFileSystem : public rocksdb::FileSystemWrapper {
                               std::unique_ptr<rocksdb::FSWritableFile>*, IODebugContext*) override {
     return IOStatus::NotSupported(path, "rewriting an existing file is not supported");
   }
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 1105
+  // The wrapper would pass this on, and the file would be reopened after all.
+  IOStatus SyncFile(const std::string& path, const rocksdb::FileOptions& file_options,
+                    const rocksdb::IOOptions& options, bool use_fsync,
+                    IODebugContext* context) override {
+    return rocksdb::FileSystem::SyncFile(path, file_options, options, use_fsync, context);
+  }
+#endif
   IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
                              std::unique_ptr<rocksdb::FSSequentialFile>* file,
                              IODebugContext* context) override {

@@ -13,6 +13,7 @@
 #include "snapshot/env/timer_thread.h"
 #include "snapshot/format/column_families.h"
 #include "snapshot/format/live_tier_types.h"
+#include "snapshot/format/opened_database.h"
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/pieces/rocks_pieces.h"
@@ -89,13 +90,13 @@ Result<std::vector<TableFacts>> ListClosedTables(const TableRepairs::Tier& tier)
     return std::ranges::find(names, family.name) == names.end();
   });
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
+  OpenedDatabase opened = nullptr;
   TimerThread timer;
   const rocksdb::Status status = timer.Open([&] {
     return rocksdb::DB::OpenForReadOnly(options, tier.rocks.directory, families, &handles, &opened);
   });
   HF_TRY_STATUS(FromRocks(status, doing));
-  const std::unique_ptr<rocksdb::DB> listed(opened);
+  const std::unique_ptr<rocksdb::DB> listed = TakeDatabase(opened);
   for (rocksdb::ColumnFamilyHandle* handle : handles) listed->DestroyColumnFamilyHandle(handle);
   return ListTables(*listed);
 }

@@ -23,6 +23,7 @@
 #include "snapshot/env/table_catalog.h"
 #include "snapshot/env/table_files.h"
 #include "snapshot/env/tier_files.h"
+#include "snapshot/format/opened_database.h"
 #include "snapshot/pieces/chunk_tree.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
@@ -195,7 +196,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
 }
 
 // RocksDB names its manifest when it cannot open one of the tables that this lists.
-Status TierDatabase::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
+Status TierDatabase::Opened(const rocksdb::Status& status, std::unique_ptr<rocksdb::DB> opened,
                             const std::vector<rocksdb::ColumnFamilyHandle*>& handles) {
   std::vector<std::string> names;
   if (status.IsCorruption())
@@ -206,8 +207,8 @@ Status TierDatabase::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
   HF_TRY_STATUS(FromRocks(status, fmt::format("opening the cold tier in {}", directory)));
   HF_CHECK(opened != nullptr && handles.size() >= kFamilies);
   for (size_t i = 0; i < kFamilies; ++i) HF_CHECK(handles[i]->GetName() == kFamilyNames[i]);
-  owned_db.reset(opened);
-  db = opened;
+  owned_db = std::move(opened);
+  db = owned_db.get();
   std::copy_n(handles.begin(), kFamilies, families.begin());
   catalog->Attach(*db, handles);
   return handles.size() == kFamilies ? Status() : piece_family->Attach(*db, handles.back());
@@ -227,14 +228,14 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   HF_TRY_STATUS(database->PrepareOpening(options));
   if (options.repairs_tables) HF_TRY_STATUS(database->repairs->RepairBeforeOpening(has_failed));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
+  OpenedDatabase opened = nullptr;
   const rocksdb::Status status = database->timer.Open([&] {
     return rocksdb::DB::Open(database->options, options.directory, database->Descriptors(),
                              &handles, &opened);
   });
   // The next attempt finds the damaged tables without reading all data, as Opened would.
   if (options.repairs_tables && !has_failed) HF_TRY_STATUS(FromRocks(status, options.directory));
-  HF_TRY_STATUS(database->Opened(status, opened, handles));
+  HF_TRY_STATUS(database->Opened(status, TakeDatabase(opened), handles));
   HF_TRY_STATUS(database->FinishOpening(options));
   return database;
 }
@@ -267,6 +268,9 @@ Status TierDatabase::PrepareOpening(const LiveTierOptions& tier_options) {
   options = MakeOptions(tier_options, statistics);
   options.env = env.get();
   options.max_manifest_file_size = ManifestLimitFor(*env, directory, names);
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 1009
+  options.max_manifest_space_amp_pct = 0;  // The default lets the manifest exceed that limit.
+#endif
   options.rate_limiter = limiter;
   options.sst_partitioner_factory = splitter;
   options.listeners = {LowersCompactions(), free_space, errors, row_compression, catalog};
@@ -386,12 +390,12 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors = database->Descriptors();
   if (LacksPieceFamily(database->options, directory)) descriptors.pop_back();
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
+  OpenedDatabase opened = nullptr;
   const rocksdb::Status status = database->timer.Open([&] {
     return rocksdb::DB::OpenForReadOnly(database->options, directory, descriptors, &handles,
                                         &opened);
   });
-  HF_TRY_STATUS(database->Opened(status, opened, handles));
+  HF_TRY_STATUS(database->Opened(status, TakeDatabase(opened), handles));
   database->read.readahead_size = ReadAheadForEachRun(*database->db, database->family(kRows));
   HF_TRY_STATUS(database->OpenPieces());
   return database;

@@ -126,7 +126,7 @@ struct TierDatabase : RowDatabase {
   std::unique_ptr<TableRepairs> NewRepairs(const LiveTierOptions& tier_options,
                                            const std::shared_ptr<rocksdb::FileSystem>& disk);
   std::vector<rocksdb::ColumnFamilyDescriptor> Descriptors() const;
-  Status Opened(const rocksdb::Status& status, rocksdb::DB* opened,
+  Status Opened(const rocksdb::Status& status, std::unique_ptr<rocksdb::DB> opened,
                 const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
   Status CheckLastChunk(const ColdHeader& header) const;
   Status ReadFromChunks(const ColdHeader& header, const TakePiece& take) const;

@@ -27,7 +27,7 @@ struct RowDatabase;
 struct SpillView;
 
 Result<ColdKey> KeyAtPlace(std::string_view place);
-// The error of a read that would have to wait for the disk.
+// Returns the error of a read that would have to wait for the disk.
 std::unexpected<Error> NotCached();
 // Adds to the message which key it concerns, without the key's name.
 Error WithKey(Error error, const ColdKey& key);
@@ -48,7 +48,7 @@ class RowStore {
   // damaged (memtable/damaged_value.h).
   Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
                                                      bool with_payloads) const;
-  // The same with payloads, but only from the kernel's page cache.
+  // Does the same with payloads, but reads only from the kernel's page cache.
   std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys) const;
 
   // Returns the header or the error for each place. A damaged key is an error.

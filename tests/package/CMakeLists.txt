@@ -1,5 +1,5 @@
 # The scripts that take minutes are not tests of ctest. .ci/full runs debian-test,
-# older-system-test and container_run.py, and the others are run by hand.
+# older-system-test, rocksdb-versions-test and container_run.py, and the others are run by hand.
 add_test(NAME embed.package
          COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_test.py
                  ${PROJECT_BINARY_DIR})

@@ -12,6 +12,7 @@
 #include "aof/posix_file_system.h"
 #include "engine/tier/cold_tier.h"
 #include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/format/opened_database.h"
 #include "snapshot/pieces/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/unit/engine/tier_fixture.h"
@@ -86,9 +87,9 @@ class OldCollectionRowsTest : public TierFixture<aof::PosixFileSystem>,
     for (const char* family : {"default", "chunks", "expiries", "references"})
       families.emplace_back(family, options);
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
-    rocksdb::DB* opened = nullptr;
+    snapshot::OpenedDatabase opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, folder_ / "old", families, &handles, &opened).ok());
-    const std::unique_ptr<rocksdb::DB> db(opened);
+    const std::unique_ptr<rocksdb::DB> db = snapshot::TakeDatabase(opened);
     std::string row;
     snapshot::AppendColdRow(row, PutOldPieces(*db, handles[1]), "");
     EXPECT_EQ(row[0], 2);

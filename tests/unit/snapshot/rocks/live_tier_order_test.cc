@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "snapshot/format/opened_database.h"
 #include "snapshot/rocks/live_tier.h"
 
 namespace holdfast::snapshot {
@@ -31,9 +32,9 @@ class TierWithAnOldUpperLevel {
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
     for (const char* name : {"default", "chunks", "expiries", "references"})
       families.emplace_back(name, options);
-    rocksdb::DB* opened = nullptr;
+    OpenedDatabase opened = nullptr;
     EXPECT_TRUE(rocksdb::DB::Open(options, path, families, &handles_, &opened).ok());
-    db_.reset(opened);
+    db_ = TakeDatabase(opened);
     PutInto(6, {kLow, kHigh}, "oldest");
     PutInto(4, {kLow}, "old");
     PutInto(5, {kHigh}, "new");

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "snapshot/format/opened_database.h"
 #include "snapshot/rocks/live_tier.h"
 
 namespace holdfast::snapshot {
@@ -138,9 +139,9 @@ TEST_F(LongNamesTest, ThoseOfTheFirstVersionAreRead) {
     for (const char* family : {"default", "chunks", "expiries", "references"})
       families.emplace_back(family, options);
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
-    rocksdb::DB* opened = nullptr;
+    OpenedDatabase opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, folder_ / "made", families, &handles, &opened).ok());
-    const std::unique_ptr<rocksdb::DB> made(opened);
+    const std::unique_ptr<rocksdb::DB> made = TakeDatabase(opened);
     std::string row;
     AppendColdRow(row, {.expiry_ms = kDueMs, .size = 3, .payload_bytes = 3}, "old");
     const std::string key = EncodeWholeKey({1, kOrder, name});

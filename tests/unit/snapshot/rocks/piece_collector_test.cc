@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "memtable/types/list_items.h"
+#include "snapshot/format/opened_database.h"
 #include "snapshot/rocks/range_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/unit/memtable/backed_trees.h"
@@ -163,9 +164,9 @@ void PieceCollectorTest::MoveListToChunks() {
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (const char* name : kFamilyNames) families.emplace_back(name, options);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
+  OpenedDatabase opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open(options, folder_ + "/old", families, &handles, &opened).ok());
-  std::unique_ptr<rocksdb::DB> old(opened);
+  std::unique_ptr<rocksdb::DB> old = TakeDatabase(opened);
   for (const Family family : {kRows, kReferences}) {
     const auto entry = source->IterateAll(family, nullptr);
     for (entry->SeekToFirst(); entry->Valid(); entry->Next())

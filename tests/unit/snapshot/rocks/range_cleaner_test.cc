@@ -72,6 +72,13 @@ class RangeCleanerTest : public testing::Test {
     }
     ASSERT_TRUE(tier_->Land(writes) && tier_->Flush());
   }
+  // Leaves small tables in the bottom level. RocksDB 9 would put a large one there undivided.
+  void PutAndMerge(uint64_t keys, size_t bytes) {
+    const uint64_t step = kLandingsBelowLevelZero > 0 ? kTableBytes / bytes + 1 : keys;
+    for (uint64_t from = 0; from < keys; from += step)
+      PutRange(from, std::min(from + step, keys), bytes, memtable::kNoExpiry);
+    MergeAll();
+  }
   void EraseEveryFourth(uint64_t keys) {
     std::vector<ColdWrite> writes;
     for (uint64_t i = 0; i < keys; i += 4) writes.push_back({.key = KeyAt(i), .erase = true});
@@ -143,8 +150,7 @@ TEST_F(RangeCleanerTest, LongValuesAreRewrittenInSmallJobs) {
 TEST_F(RangeCleanerTest, AdjacentRangeDeletionsAreMerged) {
   constexpr uint64_t kKeys = 12;
   constexpr size_t kBytes = kMostSeparateBytes + 1;
-  Put(kKeys, kBytes);
-  MergeAll();
+  PutAndMerge(kKeys, kBytes);
   for (uint64_t first = 0; first < kKeys - 3; first += 3) {
     std::vector<ColdWrite> writes;
     for (uint64_t i = first; i < first + 3; ++i) writes.push_back({.key = KeyAt(i), .erase = true});
@@ -215,8 +221,7 @@ TEST_F(RangeCleanerTest, ASmallOldTableIsNotMergedIntoTheRowsOfADroppedSpace) {
 // The table with the new row would reach to the end of the range deletion, across all other rows.
 TEST_F(RangeCleanerTest, ADroppedSpaceDoesNotTieTheRangesOfAnotherOneTogether) {
   constexpr uint64_t kKeys = 1000;
-  Put(kKeys, 3000);
-  MergeAll();
+  PutAndMerge(kKeys, 3000);
   const std::vector<ColdWrite> writes = {
       {.key = {2, 0, "key"}, .header = {.size = 1}, .payload = "x"}};
   ASSERT_TRUE(tier_->Land(writes));
@@ -228,8 +233,7 @@ TEST_F(RangeCleanerTest, ADroppedSpaceDoesNotTieTheRangesOfAnotherOneTogether) {
 
 TEST_F(RangeCleanerTest, OnlyTheChosenRowsAreMerged) {
   constexpr uint64_t kKeys = 2000;
-  Put(kKeys, 3000);
-  MergeAll();
+  PutAndMerge(kKeys, 3000);
   EraseEveryFourth(kKeys);
   ASSERT_TRUE(cleaner_->DrainRows(Hooks()));
   const auto freed = cleaner_->MergeRows({1, 0}, RowPosition{1, kKeys / 4}, Hooks());
@@ -250,8 +254,7 @@ TEST_F(RangeCleanerTest, LandedFilesDoNotPileUp) {
 
 TEST_F(RangeCleanerTest, TheTiersOwnCompactionsAreLeftToTheCleaner) {
   constexpr uint64_t kKeys = 8;
-  Put(kKeys, kMostSeparateBytes + 1);
-  MergeAll();
+  PutAndMerge(kKeys, kMostSeparateBytes + 1);
   EraseEveryFourth(kKeys);
   tier_->CompactDead(/*needs_room=*/true);
   largest_job_ = 0;

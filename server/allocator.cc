@@ -4,7 +4,10 @@
 #include <sys/prctl.h>
 #include <sys/types.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <cstddef>
+#include <cstdlib>
 
 // jemalloc's settings for the server, read by it before main() (jemalloc(3), "malloc_conf").
 //
@@ -28,6 +31,17 @@ extern "C" const char* const malloc_conf = "thp:always,background_thread:true,na
 // Another allocator (that of a sanitizer) has none.
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, size_t* old_size,
                                      void* new_value, size_t new_size);
+
+#ifdef HF_JEMALLOC_LACKS_ALIGNED_ALLOC
+// conda-forge's jemalloc has renamed this function. Its callers would get blocks from glibc, and
+// free them in jemalloc.
+extern "C" void* aligned_alloc(size_t alignment, size_t bytes) noexcept {
+  void* block = nullptr;
+  const int error = posix_memalign(&block, std::max(alignment, sizeof(void*)), bytes);
+  if (error != 0) errno = error;
+  return block;
+}
+#endif
 
 namespace holdfast::server {
 namespace {

@@ -28,7 +28,7 @@ class WriteVerdict {
   void Set(Reason reason, bool holds);
 
   bool StopsWrites() const {
-    return (reasons_.load(std::memory_order_relaxed) & ~(kHasPrimary | kExpectsRoom)) != 0;
+    return (reasons_.load(std::memory_order_seq_cst) & ~(kHasPrimary | kExpectsRoom)) != 0;
   }
   // The volume is small, but the data fits. If an eviction or a snapshot finds no space now, it is
   // likely to succeed soon, so writes are not refused for that failure.
@@ -40,7 +40,7 @@ class WriteVerdict {
     return (reasons_.load(std::memory_order_relaxed) & (kSnapshotsFail | kSnapshotsLackRoom)) != 0;
   }
   // No key of a replica expires by itself, because the primary may have given it a longer life.
-  bool HasPrimary() const { return (reasons_.load(std::memory_order_relaxed) & kHasPrimary) != 0; }
+  bool HasPrimary() const { return (reasons_.load(std::memory_order_seq_cst) & kHasPrimary) != 0; }
   // A replica that shows no data while it has no link to its primary.
   bool HidesData() const { return (reasons_.load(std::memory_order_relaxed) & kLacksPrimary) != 0; }
   // A full synchronization has replaced only a part of the data, so commands get LOADING.

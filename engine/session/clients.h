@@ -52,9 +52,9 @@ class Clients {
   // with false. CLIENT UNPAUSE does not end that.
   void HoldWrites(bool hold);
   bool HoldsWrites();
-  // What is paused at `now`; ends an elapsed pause. One relaxed load when nothing is.
+  // What is paused at `now`; ends an elapsed pause. One load when nothing is.
   PauseMode PausedAt(int64_t now_ms) {
-    if (pause_mode_.load(std::memory_order_relaxed) == PauseMode::kNone) [[likely]]
+    if (pause_mode_.load(std::memory_order_seq_cst) == PauseMode::kNone) [[likely]]
       return PauseMode::kNone;
     return PausedSlow(now_ms);
   }

@@ -65,7 +65,7 @@ bool WriteBack::QueueWrite(const KeyHandle& key, Entry& entry, bool evict, uint6
   HF_DCHECK(shard.lock.Held() && keyspace_.cold_store() != nullptr);
   HF_CHECK(entry.Has(memtable::kDirty) && entry.ticket() == 0);
   const bool of_current_epoch = entry.Has(memtable::kEpoch) == shard.epoch;
-  if (holds_new_writes_.load(std::memory_order_relaxed) && of_current_epoch) return false;
+  if (holds_new_writes_.load(std::memory_order_acquire) && of_current_epoch) return false;
   if (shard.residency->queued() == ShardResidency::kMaxQueued) return false;
   Entry::Scratch scratch;
   ColdItem item = ItemOf(key, entry, scratch);

@@ -43,8 +43,8 @@ class WriteBack {
   // R8: in between, only data that existed at the cut is queued. HoldNewWrites needs the gate, and
   // the other two need no lock.
   void HoldNewWrites() { holds_new_writes_.store(true, std::memory_order_relaxed); }
-  void ReleaseNewWrites() { holds_new_writes_.store(false, std::memory_order_relaxed); }
-  bool HoldsNewWrites() const { return holds_new_writes_.load(std::memory_order_relaxed); }
+  void ReleaseNewWrites() { holds_new_writes_.store(false, std::memory_order_release); }
+  bool HoldsNewWrites() const { return holds_new_writes_.load(std::memory_order_acquire); }
 
   // The cold store reports up to kMostReported items of one shard. The caller holds no lock.
   void Probed(std::span<const ColdProbed> items);

@@ -284,7 +284,7 @@ void LogWriter::ResizeRing(uint64_t ring_bytes) {
 }
 
 void LogWriter::SetPolicy(SyncPolicy policy) {
-  policy_.store(policy, std::memory_order_relaxed);
+  policy_.store(policy, std::memory_order_seq_cst);
   UpdateCovered();
   sync_wakeup_.Notify();
 }

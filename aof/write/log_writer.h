@@ -98,7 +98,7 @@ class LogWriter final : public LogFront {
   void ResizeRing(uint64_t ring_bytes) override;
   void BoundPreallocation(uint64_t bytes) override { files_.BoundPreallocation(bytes); }
   void SetPolicy(SyncPolicy policy);
-  SyncPolicy policy() const { return policy_.load(std::memory_order_relaxed); }
+  SyncPolicy policy() const { return policy_.load(std::memory_order_seq_cst); }
   void set_term(uint64_t term) { files_.set_term(term); }
   LogStats Stats() const override;
 

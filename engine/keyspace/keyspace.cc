@@ -87,7 +87,7 @@ void Keyspace::CountBytes(Shard& shard, int database) {
 
 const memtable::Bucket* Keyspace::PrefetchBucket(const KeyHandle& key) const {
   const auto* table =
-      key.shard->tables[static_cast<size_t>(key.database)].load(std::memory_order_acquire);
+      key.shard->tables[static_cast<size_t>(key.database)].load(std::memory_order_seq_cst);
   return table != nullptr ? table->PrefetchBucket(key.ref) : nullptr;
 }
 
@@ -238,7 +238,7 @@ uint64_t Keyspace::Flush(LockedShards& gate, int database, bool lazily) {
     memtable::Table* table = shard.table(database);
     if (table == nullptr) continue;
     removed += table->live();
-    shard.tables[static_cast<size_t>(database)].store(nullptr, std::memory_order_release);
+    shard.tables[static_cast<size_t>(database)].store(nullptr, std::memory_order_seq_cst);
     // Counted until it is freed.
     shard.memory.Add(table->TakeGrowth(), budget_);
     reclaimer_.Retire([table, this] {

@@ -26,7 +26,8 @@ class Wakeup {
     std::unique_lock lock(mutex_);
     condition_.wait_for(lock, timeout,
                         [this] { return notified_.load(std::memory_order_seq_cst); });
-    notified_.store(false, std::memory_order_seq_cst);
+    // A store would not acquire the writes of a Notify that has found the flag still set.
+    notified_.exchange(false, std::memory_order_seq_cst);
   }
 
  private:

@@ -455,6 +455,8 @@ Status DataDirectory::OpenWriter(const aof::LogEnd& end) {
                                    .base_bytes = end.log_bytes},
                                   aof::StartAt(end, location_->sources)));
   core_.SetLogWriter(writer_.get());
+  // A CONFIG SET during the opening has found no writer, and another one may overtake this call.
+  while (writer_->policy() != SyncPolicyOf(core_.config())) ApplySyncPolicy();
   return {};
 }
 

@@ -29,21 +29,21 @@ struct TypeCodec;
 const TypeCodec& JsonCodec();
 const TypeCodec& BloomCodec();
 
-// How the store keeps a value, whatever its contents mean.
+// The shape says how the store keeps a value, whatever its contents mean.
 enum class ValueShape : uint8_t {
   kBytes,     // It is plain bytes, which are in pages only while a part of them is used.
   kSequence,  // It is a pack or a tree of items that are found by their position alone.
   kKeyed,     // It is a pack or a tree whose pages are found by a hash, a score or an ID.
 };
 
-// What an item of each type is made of.
+// Describes what the items of a type consist of.
 struct ItemKind {
-  uint8_t elements = 1;  // to an item
-  uint8_t name = 0;      // which of them must be there once
-  bool scored = false;   // the first is a score
-  bool hashed = false;   // pages are in the order of the names' hashes
-  bool expires = false;  // its second element may say when
-  bool records = false;  // of a stream (stream_record.h)
+  uint8_t elements = 1;  // Each item has this many elements.
+  uint8_t name = 0;      // The element with this index is the item's name, which must be unique.
+  bool scored = false;   // The first element is a score.
+  bool hashed = false;   // The pages are ordered by the hashes of the names.
+  bool expires = false;  // The second element may include an expiration time.
+  bool records = false;  // The items are the records of a stream (stream_record.h).
   bool bytes = false;    // An item is one byte rather than an element.
 };
 
@@ -57,7 +57,7 @@ inline constexpr PackLimits kUsualPack{512, 16 << 10};
 // to find the last item.
 inline constexpr PackLimits kShortPack{128, 4 << 10};
 
-// What a type has if Redis keeps it in a module. Version 0.3.0 has no such type, so a checkpoint
+// Describes a type that Redis implements in a module. Version 0.3.0 has none, so a checkpoint
 // names it as a feature, and a cluster needs level 2 for it. All fields are empty for other types.
 struct ModuleTraits {
   std::string_view name;  // MODULE LIST shows this name and version.
@@ -231,7 +231,7 @@ constexpr std::optional<ValueType> TypeOfStoredCode(uint8_t code) {
   return code < kValueTypeCount ? std::optional(kValueTypes[code].type) : std::nullopt;
 }
 
-// Whether a value is bytes rather than items. It compiles to a comparison, without a load.
+// Returns whether a value is bytes rather than items. It compiles to a comparison, without a load.
 constexpr bool IsPlainBytes(ValueType type) {
   constexpr uint32_t kTypes = [] {
     uint32_t types = 0;

@@ -22,17 +22,17 @@
 
 namespace holdfast::acl {
 
-// A user as a file has it.
+// This is the definition of a user in a file.
 struct UserEntry {
   std::string name;
   std::vector<std::string> rules;
-  std::string place = {};  // its file and line, for errors; it may be empty
+  std::string place = {};  // Errors name this file and line. It may be empty.
 };
 
 enum class LoadMode : uint8_t {
-  kAll,      // these users and no others; without a default user among them there is a new one
-  kReplace,  // they take the place of those of the same name; the others stay
-  kMerge,    // their rules are added to what those of the same name have
+  kAll,      // The entries replace all users. If they lack the default user, it is created anew.
+  kReplace,  // The entries replace the users of the same names, and the other users stay.
+  kMerge,    // The rules of the entries are added to the users of the same names.
 };
 
 class Users {
@@ -41,45 +41,47 @@ class Users {
   // The error is a text for the client, without its code.
   using Outcome = std::expected<void, std::string>;
 
-  // There is the default user, who may do everything without a password.
+  // Creates the default user, who has all permissions and needs no password.
   explicit Users(const commands::CommandTable& table);
   Users(const Users&) = delete;
   Users& operator=(const Users&) = delete;
 
-  // Counts the changes, from 1.
+  // Returns a number that starts at 1 and increases with each change.
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
-  // Whether a connection has to log in: the default user is off or has a password.
+  // Returns whether a connection must authenticate, because the default user is disabled or needs a
+  // password.
   bool LoginNeeded() const { return login_needed_.load(std::memory_order_acquire); }
 
-  // Null: there is none.
+  // Returns null if there is no such user.
   UserRef Find(std::string_view name) const;
   UserRef Default() const { return Find(kDefaultUser); }
-  std::vector<UserRef> All() const;  // by name
+  std::vector<UserRef> All() const;  // The result is sorted by name.
 
-  // ACL SETUSER: all rules or none. Makes the user if there is none.
+  // Applies the rules of ACL SETUSER atomically, and creates the user if necessary.
   Outcome Change(std::string_view name, std::span<const std::string_view> rules);
-  // False: there is no such user.
+  // Returns false if there is no such user. `name` must not be that of the default user.
   bool Delete(std::string_view name);
-  // requirepass; empty: none is needed. The password also applies to the new default user that a
-  // later Load creates when its entries do not define one.
+  // Applies `requirepass`. An empty string means that no password is needed. The password also
+  // applies to the new default user that a later Load creates when its entries do not define one.
   void SetDefaultPassword(std::string_view password);
-  // That password as a rule: "nopass", or "#" and its hash. Setting it changes no user.
+  // Returns that password as a rule, which is "nopass", or "#" and its hash. The setter changes no
+  // user.
   std::string default_password_rule() const;
   void set_default_password_rule(std::string rule);
-  // All of them or none.
+  // Loads all entries, or changes nothing if one of them is invalid.
   Outcome Load(std::span<const UserEntry> entries, LoadMode mode);
 
-  // Commands have come or gone: all users have the rights to them that their rules say.
+  // Recomputes each user's permissions from its rules after commands were added or removed.
   void FollowCommands();
 
-  // A user to be built, with what new ones have.
+  // Returns a user with the initial permissions, without adding it.
   User NewUser(std::string_view name) const;
-  // acl-pubsub-default
+  // Applies `acl-pubsub-default`, which says whether new users may use all channels.
   void set_new_have_all_channels(bool all) {
     new_have_all_channels_.store(all, std::memory_order_relaxed);
   }
 
-  // Whether the aclfile defined the default user when it was last loaded or saved.
+  // Returns whether the aclfile defined the default user when it was last loaded or saved.
   bool file_defines_default() const { return file_defines_default_.load(); }
   void set_file_defines_default(bool defines) { file_defines_default_.store(defines); }
   // Commands with a lower index existed when the store loaded its users at the start.
@@ -100,11 +102,11 @@ class Users {
   std::atomic<bool> new_have_all_channels_{false};
   std::atomic<uint64_t> generation_{1};
   std::atomic<bool> login_needed_{false};
-  // Everybody reads what stands above; logins must not slow that down.
+  // All threads read the members above, so the mutex that logins take is in another cache line.
   alignas(64) mutable std::mutex mutex_;
-  Map users_;  // under mutex_, as are the next two
+  Map users_;  // It is guarded by mutex_, as are the next two members.
   uint64_t next_id_ = 1;
-  std::string default_password_rule_ = "nopass";  // what requirepass says
+  std::string default_password_rule_ = "nopass";  // It is derived from `requirepass`.
   std::atomic<bool> file_defines_default_{false};
   std::atomic<size_t> commands_at_start_{SIZE_MAX};
   DenialLog denials_;

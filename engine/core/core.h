@@ -37,18 +37,18 @@ namespace commands {
 class Dialer;
 }
 
-// What a store is made of; all outlive it.
+// These are the dependencies and options of a store. The objects must outlive the store.
 struct StoreParts {
   config::Config* config = nullptr;
   Clock* clock = nullptr;
   RandomSource* random = nullptr;
   FileSystem* file_system = nullptr;
-  Logger* logger = nullptr;   // may be null
-  bool in_memory = false;     // there is no data directory, and none may be made
-  size_t replay_workers = 0;  // of the log at start; 0: as many as the machine can spare
-  // How long a data directory that another process has is waited for: it may be about to end.
+  Logger* logger = nullptr;   // It may be null.
+  bool in_memory = false;     // The store has no data directory, and must not create one.
+  size_t replay_workers = 0;  // So many threads replay the log at startup. 0 chooses automatically.
+  // The store waits this long for a locked data directory, whose owner may be about to exit.
   std::chrono::milliseconds lock_patience{0};
-  // Who watches over the process, for INFO.
+  // INFO shows this as the supervisor of the process.
   std::string_view supervised = "no";
   // It is null in a standalone store. In a cluster, the node keeps the log and replays it.
   ClusterRole* role = nullptr;
@@ -56,7 +56,7 @@ struct StoreParts {
   commands::Dialer* dialer = nullptr;
   // A standalone store keeps a cluster's shared settings in its snapshots, without using them.
   bool keeps_shared_settings = false;
-  // Whether a store without persistence may leave the data directory unlocked for other servers.
+  // It lets a store without persistence leave the data directory unlocked for other servers.
   bool may_use_private_folder = false;
   // It is never null. Code that fails notes the cause here, for the advice after a failed start.
   std::shared_ptr<FailureCauses> failures = std::make_shared<FailureCauses>();
@@ -71,7 +71,7 @@ class Core {
 
   keyspace::Keyspace& keyspace() { return *keyspace_; }
   const commands::CommandTable& table() const { return table_; }
-  commands::CommandTable& changing_table() { return table_; }  // for who adds commands
+  commands::CommandTable& changing_table() { return table_; }  // Use it to add commands.
   acl::Users& users() { return users_; }
   config::Config& config() { return *parts_.config; }
   FailureCauses& failures() const { return *parts_.failures; }
@@ -82,7 +82,7 @@ class Core {
   FileSystem& file_system() { return *parts_.file_system; }
   const StoreParts& parts() const { return parts_; }
   bool in_memory() const { return parts_.in_memory; }
-  ClusterRole* role() const { return parts_.role; }  // null in a standalone store
+  ClusterRole* role() const { return parts_.role; }  // It is null in a standalone store.
   pubsub::Registry& pubsub() { return pubsub_; }
   LogHandle& log() { return log_; }
   const LogHandle& log() const { return log_; }
@@ -93,21 +93,21 @@ class Core {
   SharedEvictionRules& eviction_rules() { return eviction_rules_; }
   WriteVerdict& write_verdict() { return write_verdict_; }
 
-  // To the operator's log; nowhere if the store was given none.
+  // Writes a line to the server's log. It does nothing if the store has no logger.
   void Report(LogLevel level, std::string_view line) {
     if (parts_.logger != nullptr) parts_.logger->Write(level, line);
   }
-  Logger* logger() { return parts_.logger; }  // may be null
+  Logger* logger() { return parts_.logger; }  // It may be null.
 
-  // While the store reads its data only commands with the flag `loading` run. An Executor asks once
-  // a turn, and goes by that.
+  // While the store loads its data, only commands with the flag `loading` run. An Executor notices
+  // the end of loading only between two batches of commands.
   bool loading() const { return loading_.load(std::memory_order_acquire); }
   void set_loading(bool loading) { loading_.store(loading, std::memory_order_release); }
-  // What is read then is not our own, and can be read again.
+  // During an import, the data comes from files that are not the store's own and can be read again.
   bool importing() const { return importing_.load(std::memory_order_relaxed); }
   void set_importing(bool importing) { importing_.store(importing, std::memory_order_relaxed); }
 
-  // rename-command, before anybody else knows the table.
+  // Applies the `rename-command` directives. Call it before any other thread uses the table.
   Status RenameCommands() {
     for (const auto& [name, new_name] : config().directives().renamed_commands) {
       if (auto renamed = table_.Rename(name, new_name); !renamed) {
@@ -119,12 +119,13 @@ class Core {
     return {};
   }
 
-  // Once, before anything else asks for the keyspace: its seed comes from the data directory.
+  // Call it once, before the first call of keyspace(). The constructor cannot create the keyspace,
+  // because the seed comes from the data directory.
   void MakeKeyspace(const memtable::HashSeed& seed) {
     keyspace_ = std::make_unique<keyspace::Keyspace>(keyspace::KeyspaceOptions{
         .seed = seed, .databases = static_cast<int>(config().Integer("databases"))});
   }
-  // The log's memory counts in the budget.
+  // Sets the writer, and counts the log's memory in the memory budget.
   void SetLogWriter(aof::LogFront* writer) {
     log_.set_writer(writer);
     log_.ReserveIn(keyspace_->budget());

@@ -49,11 +49,11 @@ inline Outcome ExecuteWhole(Executor& executor, commands::Session& session,
 
 class SessionDoor {
  public:
-  // A batch or a pipeline ends its turn after this many commands. The next turn reads the time
-  // again, and the log, Close and other callers get their chance in between.
+  // A batch or a pipeline ends its Turn after this many commands. The next Turn reads the time
+  // again, and the log, Close and other callers can proceed in between.
   static constexpr size_t kCommandsPerTurn = 16 * Executor::kMaxBatch;
 
-  // Borrows an Executor for one turn. It converts to false if the store is closed.
+  // Borrows an Executor for one batch of commands. It converts to false if the store is closed.
   class Turn {
    public:
     Turn(SessionDoor& door, size_t& last) : loan_(door.executors_.Borrow(last)) {
@@ -65,7 +65,7 @@ class SessionDoor {
 
     explicit operator bool() const { return static_cast<bool>(loan_); }
     Executor& executor() const { return *loan_.operator->(); }
-    // Hands the turn's records to the log. The store stays open until the destructor has run.
+    // Passes the batch's records to the log. The store stays open until the destructor has run.
     void End() {
       if (loan_ && !ended_) loan_->EndTurn();
       ended_ = true;
@@ -76,7 +76,7 @@ class SessionDoor {
     bool ended_ = false;
   };
 
-  // Keeps the store open between turns, from the time it is taken until it is destroyed.
+  // Keeps the store open without a Turn, from the time it is taken until it is destroyed.
   class Pass {
    public:
     explicit Pass(SessionDoor& door) : door_(door) {}
@@ -86,7 +86,7 @@ class SessionDoor {
     Pass(const Pass&) = delete;
     Pass& operator=(const Pass&) = delete;
 
-    // This cannot fail, because Close waits for the turn first.
+    // This cannot fail, because Close waits for the Turn first.
     void TakeDuring(const Turn& turn);
     // Returns false if the store is closing. The caller must not use the store then.
     [[nodiscard]] bool TryTake();
@@ -97,7 +97,7 @@ class SessionDoor {
     bool taken_ = false;
   };
 
-  // A session that acts as a connection.
+  // A stream is a session that acts as a connection.
   class Stream {
    public:
     virtual ~Stream() = default;
@@ -109,7 +109,7 @@ class SessionDoor {
 
   // The log has not saved what some replies depend on.
   struct LogFailure {
-    // Whether a reply has to be replaced by the error, given the session's positions after its
+    // Returns whether the error must replace a reply, given the session's positions after its
     // command. A session that has only read does not need a log that cannot be written.
     bool Affects(uint64_t log_position, uint64_t written_position) const {
       return log_position > covered && !(given_up && written_position <= covered);
@@ -120,17 +120,17 @@ class SessionDoor {
     uint64_t covered = 0;
   };
 
-  // `store` stays until Close has returned.
+  // `store` must stay valid until Close has returned.
   explicit SessionDoor(Store& store);
 
-  // There nobody may call anything but Execute, nor end this: the locks may be taken, and the
-  // threads that would let go of them are not there.
+  // A forked child may run Execute, which fails, but must not otherwise use or destroy this object.
+  // The locks may be held, and the threads that would release them do not exist in the child.
   bool InForkedChild() const { return process_.InForkedChild(); }
-  // Or about to be.
+  // Returns true as soon as Close has begun.
   bool Closed() const { return closing_.load(std::memory_order_acquire); }
 
-  // The session is the store's client from now on (unless that is closed) until it leaves.
-  // What it hears of others is the caller's, and is to outlive it.
+  // Registers the session as a client of the store until Leave, and creates its `subscriber`. The
+  // caller owns that object and keeps it for as long as the session. A closed store ignores this.
   void Enter(commands::Session& session, const std::shared_ptr<SessionMailbox>& mailbox,
              std::unique_ptr<EmbeddedSubscriber>& subscriber);
   void Leave(commands::Session& session);
@@ -147,24 +147,25 @@ class SessionDoor {
                     std::span<const std::string_view> args, ReplySink& reply);
   std::optional<LogFailure> AwaitLog(uint64_t position) noexcept;
 
-  // Runs one command to its end, the log's part included. `last` is the session's own: see
-  // ExecutorPool.
+  // Runs one command, and waits until the log has what its reply depends on. Each session keeps its
+  // own `last`, which ExecutorPool::Borrow explains.
   Reply Execute(commands::Session& session, size_t& last, std::span<const std::string_view> args);
 
-  // The session's next message, once the log has what its publisher had seen.
+  // Returns the session's next message once the log has what its publisher had seen, or nothing at
+  // the timeout.
   std::optional<Reply> NextMessage(commands::Session& session, size_t& last, int64_t timeout_ms);
   // Ends the session's wait for keys, or its WAITAOF, as a timeout would. Any thread may call it.
   static void Interrupt(commands::Session& session);
 
-  // Waits for the commands under way. Those that are held up (CLIENT PAUSE, a full log) and those
-  // that wait for a log that fails are sent home with an error.
+  // Waits for the running commands. Commands that are parked, as by CLIENT PAUSE or a full log, and
+  // those that wait for a failing log return an error.
   void Close();
 
  private:
   enum class End {
     kDone,
-    kAwaitsLog,  // the reply may be given once the log has session.log_position
-    kHeldUp,     // nothing happened: to be tried again
+    kAwaitsLog,  // The reply may be returned once the log has reached session.log_position.
+    kHeldUp,     // The command was parked without any effect, and must be retried.
     kClosed,
   };
   // A caller that waits for the log next passes `sync`, and runs it before that wait.
@@ -181,10 +182,10 @@ class SessionDoor {
   const ProcessMark process_;
   Store& store_;
   ExecutorPool executors_;
-  // The calls that use the store without an Executor: they are parked, or wait for the log.
+  // It counts the calls that use the store without an Executor. They are parked or await the log.
   std::atomic<size_t> waiters_{0};
   std::atomic<bool> closing_{false};  // No call begins to wait any more.
-  std::mutex mutex_;                  // clients come and go one at a time
+  std::mutex mutex_;                  // It serializes Close and the adding and removing of clients.
   bool closed_ = false;
   std::unordered_set<Stream*> streams_;  // It is guarded by mutex_.
 };

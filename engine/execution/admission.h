@@ -18,7 +18,7 @@
 
 namespace holdfast {
 
-// The errors for the writes that a script calls. An empty string means that such writes may run.
+// Holds the errors for the writes that a script calls. An empty string lets such writes run.
 // They are decided before the script begins, so that it is not stopped halfway.
 struct ScriptAdmission {
   std::string refusal_to_delete;  // It applies to commands that can only delete.
@@ -35,8 +35,8 @@ class Admission {
   // Returns nothing if the command is to run now. Otherwise it was rejected, queued or parked.
   std::optional<Outcome> Admit(commands::Session& session, const PreparedCommand& command,
                                ReplySink& reply);
-  // The second admission of a script, or of a transaction with scripts. Unless the result is kNone,
-  // it has to wait before it begins.
+  // Makes the second admission check of a script, or of a transaction with scripts. Unless the
+  // result is kNone, the command has to wait before it begins.
   commands::WaitReason AdmitScript(const commands::Session& session, const PreparedCommand& command,
                                    ScriptAdmission& admission);
   // A pause, or a log that is full or failing, also holds back a blocked command that could resume.
@@ -62,7 +62,7 @@ class Admission {
   Committer& committer_;
   MemoryAdmission& memory_;
   RoleGate& gate_;
-  aof::PlaceClaim log_claim_;  // The space in the log that the last admitted command has reserved.
+  aof::PlaceClaim log_claim_;  // The last admitted command has reserved this space in the log.
 };
 
 }  // namespace holdfast

@@ -22,38 +22,40 @@ namespace holdfast::mail {
 
 struct Letter {
   enum class Kind : uint8_t {
-    // For one session.
-    kReady,            // its command that waits may go on, or was run by somebody else
-    kPush,             // `text` is to be sent, between its replies
-    kClose,            // at once
-    kCloseAfterReply,  // once the reply under way has been sent
-    // ... that caches (CLIENT TRACKING): `text` names keys that are others now; none: all are.
+    // These kinds are addressed to one session.
+    kReady,            // Its waiting command may continue, or another thread has run it.
+    kPush,             // `text` is to be sent to the client between two replies.
+    kClose,            // The connection is to be closed at once.
+    kCloseAfterReply,  // The connection is to be closed after the current reply has been sent.
+    // These are for client-side caching (CLIENT TRACKING). In the first three, `text` names the
+    // keys to invalidate. If it is null, all keys are invalid.
     kStale,
-    kStaleByItself,   // its own command did it: to be told behind the reply
-    kStaleOfOther,    // another client has it told here
-    kRedirectBroken,  // who was to be told, client `topic`, has gone
-    // For the thread.
-    kLogProgress,  // replies that wait for the log may leave
+    kStaleByItself,   // The session's own command changed the keys, so this follows its reply.
+    kStaleOfOther,    // Another client redirects its invalidations to this session.
+    kRedirectBroken,  // The target of the redirection, whose client ID is `topic`, is gone.
+    // These kinds are addressed to the thread.
+    kLogProgress,  // The log has advanced, so replies that wait for it may be ready to send.
     kRetry,        // A condition that parked commands wait for has changed.
-    kMessage,      // `text` is to be sent to all who hear `topic`, see engine/pubsub
+    kMessage,      // `text` is to be sent to the subscribers of `topic`. See engine/pubsub.
   };
   Kind kind{};
   uint64_t session = 0;
   uint64_t topic = 0;
-  uint64_t number = 0;        // of the message: higher for each
-  uint64_t log_position = 0;  // what it brings may be shown once the log has reached this
-  BlockRef text = {};         // shared by all who get it
+  uint64_t number = 0;        // Each published message has a higher number than the previous one.
+  uint64_t log_position = 0;  // The client may see the contents once the log has reached this.
+  BlockRef text = {};         // All receivers share this block.
 };
 
 class Mailbox {
  public:
-  // `may_be_forgotten`: nobody can be made to wait for its owner, who perhaps never looks.
+  // Pass true if the owner might never take its messages. Publishers then do not wait for it, and
+  // the mailbox overflows instead.
   explicit Mailbox(bool may_be_forgotten = false) : may_be_forgotten_(may_be_forgotten) {}
   virtual ~Mailbox() = default;
   Mailbox(const Mailbox&) = delete;
   Mailbox& operator=(const Mailbox&) = delete;
 
-  // True: the caller wakes the owner when it holds no lock any more.
+  // Returns true if the caller must wake the owner after it has released its locks.
   [[nodiscard]] bool Put(Letter letter) {
     {
       const std::lock_guard lock(mutex_);
@@ -64,17 +66,17 @@ class Mailbox {
     }
     return !attended_.exchange(true, std::memory_order_seq_cst);
   }
-  // A system call, for most owners.
+  // Wakes the owner. Most implementations make a system call.
   virtual void Wake() = 0;
-  // For who holds no lock of the store.
+  // Queues the message and wakes the owner if necessary. The caller holds no lock of the store.
   void Send(Letter letter) {
     if (Put(std::move(letter))) Wake();
   }
 
-  // What the letters hold that nobody has taken yet.
+  // Returns the total size of the messages that the owner has not taken yet.
   uint64_t waiting_bytes() const { return waiting_bytes_.load(std::memory_order_relaxed); }
-  // True: it may be forgotten, and held more than `most_bytes` at some time. What it would get is
-  // to be left out from then on, and its owner sees that.
+  // Returns true if the mailbox may overflow, and this call or an earlier one has found more than
+  // `most_bytes` in it. The caller then drops its message, and the owner sees overflowed().
   bool Overflows(uint64_t most_bytes) {
     if (!may_be_forgotten_) [[likely]]
       return false;
@@ -83,11 +85,12 @@ class Mailbox {
   }
   bool overflowed() const { return overflowed_.load(std::memory_order_relaxed); }
 
-  // ---- by the owner
+  // Only the owner calls the remaining functions.
   bool Empty() const { return !filled_.load(std::memory_order_relaxed); }
-  // It hears nothing any more: the next subscription begins anew.
+  // Clears the overflow after all subscriptions have ended, so that new ones receive messages.
   void ForgetOverflow() { overflowed_.store(false, std::memory_order_relaxed); }
-  // All there are, oldest first. `letters` is empty; its room is used again. Returns their bytes.
+  // Moves all messages to `letters`, oldest first, and returns their total size. `letters` must be
+  // empty, and the mailbox reuses its capacity.
   uint64_t Take(std::vector<Letter>& letters) {
     const std::lock_guard lock(mutex_);
     letters.swap(letters_);
@@ -96,9 +99,10 @@ class Mailbox {
     waiting_bytes_.store(0, std::memory_order_relaxed);
     return bytes;
   }
-  // From here to Rest nobody need wake the owner: it looks by itself.
+  // Marks the owner as awake. It polls the mailbox until it calls Rest, so senders do not wake it.
   void Attend() { attended_.store(true, std::memory_order_relaxed); }
-  // Whoever puts a letter in from now on wakes it. False: there is one already, so look again.
+  // Marks the owner as asleep, so that the next sender wakes it. Returns false if a message is
+  // already waiting, in which case the owner must take it instead of sleeping.
   [[nodiscard]] bool Rest() {
     attended_.store(false, std::memory_order_seq_cst);
     return !filled_.load(std::memory_order_seq_cst);
@@ -108,13 +112,14 @@ class Mailbox {
   const bool may_be_forgotten_;
   std::atomic<bool> overflowed_{false};
   std::mutex mutex_;
-  std::vector<Letter> letters_;  // under mutex_
+  std::vector<Letter> letters_;  // It is guarded by mutex_.
   std::atomic<uint64_t> waiting_bytes_{0};
-  std::atomic<bool> filled_{false};    // whether there are any
-  std::atomic<bool> attended_{false};  // the owner is awake, or somebody wakes it
+  std::atomic<bool> filled_{false};    // It is true while letters_ is not empty.
+  std::atomic<bool> attended_{false};  // The owner is awake, or a sender is going to wake it.
 };
 
-// Owners who have to be woken once no lock is held any more. Used by one thread.
+// Collects the mailboxes whose owners must be woken after all locks have been released. One thread
+// uses it.
 class Wakeups {
  public:
   Wakeups() = default;

@@ -39,9 +39,9 @@ class LoadedModules final : public commands::Modules {
   Status MayBeCalled(std::string_view name) const;
 
   Execution& execution_;
-  // For each handle of dlopen, the modification time of the file from which the object was loaded.
+  // It maps each handle of dlopen to the modification time of the file that was loaded.
   std::map<const void*, std::filesystem::file_time_type> written_;
-  mutable std::mutex mutex_;  // guards the next
+  mutable std::mutex mutex_;  // It guards modules_.
   std::vector<std::unique_ptr<hf_module>> modules_;
 };
 

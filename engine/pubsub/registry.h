@@ -25,7 +25,7 @@
 
 namespace holdfast::pubsub {
 
-// What is subscribed to: each kind has names of its own. Who publishes names a channel.
+// Each kind of subscription has its own namespace. A publisher never uses kPattern.
 enum class Kind : uint8_t { kChannel, kPattern, kShardChannel };
 inline constexpr Kind kEveryKind[] = {Kind::kChannel, Kind::kPattern, Kind::kShardChannel};
 inline constexpr size_t kKinds = std::size(kEveryKind);
@@ -36,17 +36,18 @@ class Registry {
   Registry(const Registry&) = delete;
   Registry& operator=(const Registry&) = delete;
 
-  // Tells all who hear the channel, by itself or by a pattern; returns how many those are. What
-  // they hear may be shown once the log has reached `log_position`: the newest that the publisher
-  // has seen. The caller sends `wakeups` as soon as it holds no lock.
+  // Queues the message for the subscribers of the channel and of matching patterns, and returns
+  // their number. Clients may see it once the log has reached `log_position`, which is the newest
+  // position that the publisher has seen. The caller sends `wakeups` after releasing its locks.
   size_t Publish(Kind kind, std::string_view channel, std::string_view payload,
                  uint64_t log_position, mail::Wakeups& wakeups);
-  // How many Publish would tell now.
+  // Returns the number of subscribers of the channel and of matching patterns.
   size_t CountReceivers(Kind kind, std::string_view channel);
-  // One relaxed load: nobody hears anything, so that there is nothing to be made up.
+  // Returns true if there are no subscriptions, so that the caller need not build a message. It
+  // costs one relaxed atomic load.
   bool NobodyListens() const { return topics_.load(std::memory_order_relaxed) == 0; }
-  // Somebody who hears the channel is behind by more than kMostWaitingBytes: who is about to
-  // publish waits. One relaxed load as long as nobody is.
+  // Returns true if a publisher must wait, because a receiving thread is more than
+  // kMostWaitingBytes behind. It costs one relaxed atomic load while no thread is that far behind.
   bool MustWait(Kind kind, std::string_view channel);
   static constexpr uint64_t kMostWaitingBytes = uint64_t{32} << 20;
   // It is notified when a thread that was behind has taken its messages.
@@ -56,8 +57,9 @@ class Registry {
     if (bytes > kMostWaitingBytes) drained_.Notify();
   }
 
-  // By outlets. What the topic is called in letters, and the number of the newest message that a
-  // new subscriber is not to hear.
+  // Enter adds a subscriber and returns this, and Leave removes one. `topic` is the ID by which
+  // messages name the channel or pattern. `heard` is the number of the newest message so far, and
+  // the new subscriber must receive only later ones.
   struct Place {
     uint64_t topic = 0;
     uint64_t heard = 0;
@@ -65,18 +67,18 @@ class Registry {
   Place Enter(Kind kind, std::string_view name, const std::shared_ptr<mail::Mailbox>& mailbox);
   void Leave(Kind kind, std::string_view name, const mail::Mailbox& mailbox);
 
-  // Channels that somebody subscribes to, patterns aside, or patterns.
+  // Returns how many channels or patterns of this kind have at least one subscriber.
   size_t Count(Kind kind);
   size_t CountSubscribers(Kind kind, std::string_view name);
-  // Names that match `pattern`, or all, in no order.
+  // Returns the names that match `pattern`, or all names if there is none, in no particular order.
   std::vector<std::string> Names(Kind kind, std::optional<std::string_view> pattern);
 
-  // What long messages take, which all who hear them share: they are kept once.
+  // Returns the memory that long messages use. Their receivers share one copy, which counts once.
   uint64_t SharedBytes();
 
-  // By how much that has grown since the last call. Each caller reports what it gets.
+  // Returns the change of SharedBytes since the last call, which the caller must account for.
   int64_t TakeGrowth();
-  // A long text that somebody has made of messages, to be counted with them.
+  // Adds a long text that the caller has built from messages to SharedBytes.
   void Share(const BlockRef& text);
 
  private:
@@ -99,11 +101,11 @@ class Registry {
   void CountShared(const BlockRef& text);
   void ForgetUnshared();
 
-  std::mutex mutex_;
-  std::array<Topics, kKinds> topics_of_;  // under mutex_, as are the next
+  std::mutex mutex_;  // It guards the members from topics_of_ to reported_bytes_.
+  std::array<Topics, kKinds> topics_of_;
   uint64_t next_topic_ = 1;
   uint64_t newest_message_ = 0;
-  std::vector<BlockRef> shared_;  // long messages that somebody may still have
+  std::vector<BlockRef> shared_;  // Receivers may still refer to these long messages.
   int64_t shared_bytes_ = 0;
   int64_t reported_bytes_ = 0;
   std::atomic<size_t> topics_{0};

@@ -26,16 +26,16 @@ inline constexpr std::string_view kKilledWhileCompilingText =
 struct Arguments {
   std::span<const std::string_view> keys;
   std::span<const std::string_view> args;
-  uint64_t seed = 0;  // of math.random: a run that is repeated with it does the same
+  uint64_t seed = 0;  // It seeds math.random, so that a repeated run gets the same numbers.
 };
 
 struct Ending {
-  // The host had the script left (Host::Call, Host::Tick), and nothing was replied. If it was
-  // killed the reply's end is `place`: "script: SHA, on @user_script:3."
+  // `left` is true if the host aborted the script (Host::Call, Host::Tick), which then has no
+  // reply. The error for a killed script ends with `place`, as in "script: SHA, on @user_script:3."
   bool left = false;
   std::string place;
-  // Whether the reply has errors, and the codes of those to be counted: all but the errors of
-  // commands, which were counted when these were run.
+  // These say whether the reply contains errors, and list the codes that the caller still has to
+  // count. The errors of commands are not listed, because they were counted when the commands ran.
   bool has_errors = false;
   std::vector<std::string> uncounted_errors;
 };
@@ -44,8 +44,9 @@ class Machine {
  public:
   explicit Machine(const Options& options);
 
-  // SCRIPT LOAD, EVAL: compiles what is new. The script is there until FlushScripts or, if it is
-  // evictable, until Trim. A `host` gets ticks during a long compilation and may end it.
+  // Returns the script for SCRIPT LOAD or EVAL, and compiles it unless it is cached. The pointer is
+  // valid until FlushScripts or, for an evictable script, until Trim. If there is a `host`, its
+  // Tick is called during a long compilation and may abort it.
   std::expected<const Script*, std::string> Compile(std::string_view body,
                                                     Retention retention = Retention::kUntilFlush,
                                                     Host* host = nullptr);
@@ -58,10 +59,10 @@ class Machine {
   // there is more than half as much. Returns whether it did either. Nothing may be running.
   bool Trim(size_t share_bytes);
 
-  // FUNCTION LOAD. The library's name. The host is asked for ticks, and to log; the loading is
-  // given up if a tick says so.
+  // Loads a library for FUNCTION LOAD, and returns its name. The host receives the library's log
+  // lines, and aborts the load by returning false from Tick.
   std::expected<std::string, std::string> Load(std::string_view code, bool replace, Host& host);
-  // FUNCTION RESTORE, and what a start finds: all of them or none.
+  // Restore loads libraries for FUNCTION RESTORE and at startup. It loads all of them or none.
   enum class Restoring : uint8_t { kAppend, kReplace, kFlush };
   std::expected<void, std::string> Restore(std::span<const std::string_view> codes,
                                            Restoring policy, Host& host);
@@ -70,10 +71,10 @@ class Machine {
   const LibrarySet& libraries() const { return libraries_; }
   Ending Run(const Callee& callee, const Arguments& arguments, Host& host, ReplySink& reply);
 
-  // By who has it: something runs, which may have called who asks.
+  // Returns whether a script is running, possibly the caller's own. Requires the script lock.
   bool IsBusy() const { return interpreter_.run() != nullptr; }
 
-  // Lua's memory, of scripts and functions together. Any thread.
+  // Returns the memory that Lua uses for scripts and functions together. Any thread may call it.
   size_t used_bytes() const { return interpreter_.used_bytes(); }
 
  private:
@@ -83,7 +84,7 @@ class Machine {
   Ending RunProtected(Task& task, uint64_t seed);
   std::expected<LoadedLibrary, std::string> LoadOne(std::string_view code, const LibrarySet& beside,
                                                     Host& host);
-  // The error's text, or nothing.
+  // Runs a library's top-level code. Returns the text of the error, or an empty string on success.
   std::string Register(const References& lines, Registration& registration, Host& host);
   void DropArguments();
   bool CollectGarbage(size_t kept_bytes);

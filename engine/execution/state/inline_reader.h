@@ -24,7 +24,7 @@ class InlineReader {
       : keyspace_(keyspace), cycles_(cycles) {}
 
   void BeginTurn() { turn_ticks_ = 0; }
-  // The time that it has spent in this turn.
+  // Returns the time that it has spent reading in this event loop iteration.
   uint64_t turn_ticks() const { return turn_ticks_; }
 
   // See LoadSet::StartWithCached. No lock is held.
@@ -46,7 +46,7 @@ class InlineReader {
     if (gave_up_ || !read_.empty()) [[unlikely]]
       ForgetPages();
   }
-  // Whether pages have been read since the last call. The caller then makes room for them.
+  // Returns whether pages were read since the last call. The caller then frees memory for them.
   bool TakeHasReadPages() { return has_read_pages_ && std::exchange(has_read_pages_, false); }
 
  private:

@@ -58,8 +58,8 @@ class DataDirectory {
   Status Open();
   // Makes the store start from a checkpoint outside the directory. Call it before ChooseSeed.
   void UseImportedCheckpoint(snapshot::RecoveryPoint checkpoint);
-  // The same for a temporary store, which neither verifies nor imports the checkpoint. Its tier
-  // repairs the tables that are missing or cannot be opened.
+  // Does the same for a temporary store, which neither verifies nor imports the checkpoint. Its
+  // tier repairs the tables that are missing or cannot be opened.
   Status BorrowCheckpoint(const std::string& path);
   // Returns the hash seed of the data set, or a random one if the store persists nothing.
   memtable::HashSeed ChooseSeed();
@@ -100,11 +100,11 @@ class DataDirectory {
   std::string LogDirectory() const;
   std::string TierDirectory() const;
   std::string UseRecordPath() const;
-  // Whether `path` is inside the data directory or the log directory, after resolving links.
+  // Returns whether `path` is inside the data or the log directory, after resolving links.
   bool Contains(const std::string& path) const;
-  // The path of the recovery point's list of hot keys, or an empty string if there is none.
+  // Returns the path of the recovery point's list of hot keys, or an empty string if there is none.
   std::string HotListPath() const;
-  // The number of the first log frame that recovery replays.
+  // Returns the number of the first log frame that recovery replays.
   uint64_t FirstFrame() const { return recovery_point_ ? recovery_point_->first_frame : 1; }
 
   // The location and the catalog are null while the store persists nothing.
@@ -119,9 +119,9 @@ class DataDirectory {
   FileSystem& borrowing_files() const { return *borrowing_files_; }
   ColdTier* tier() const { return tier_; }
   bool has_tier() const { return tier_ != nullptr; }
-  // Whether the store was opened in a private folder.
+  // Returns whether the store was opened in a private folder.
   bool is_private() const { return is_private_; }
-  // Whether the log was written by Redis and Holdfast has never opened it before.
+  // Returns whether the log was written by Redis and Holdfast has never opened it before.
   bool has_redis_log() const { return has_redis_log_; }
   const std::optional<snapshot::RecoveryPoint>& recovery_point() const { return recovery_point_; }
 

@@ -53,7 +53,7 @@ class Node : public commands::ClusterNode {
   // It returns once another node leads, or at the timeout, or at once if there is no other voter.
   virtual void HandOver(std::chrono::milliseconds timeout) = 0;
 
-  // The context for new connections between nodes.
+  // Returns the TLS context for new connections between nodes.
   virtual std::shared_ptr<const server::tls::Context> PeerTls() const = 0;
   // View shows this problem of the node's server unless the node has another. It may be empty.
   virtual void SetForwardingProblem(const std::string& problem) = 0;

@@ -31,7 +31,7 @@
 
 namespace holdfast::cluster {
 
-// What a replica asks of its owner.
+// The owner of a replica implements this interface.
 class ReplicaHost {
  public:
   virtual ~ReplicaHost() = default;
@@ -93,7 +93,7 @@ class Replica {
   Requests& requests() { return requests_; }
   // Fills in what the replica knows.
   void Describe(commands::ClusterView& view) const;
-  // Whether this node leads, and that follower cannot read the checkpoints of that generation.
+  // Returns true if this node leads and the follower cannot read checkpoints of that generation.
   bool CannotRead(NodeId follower, CheckpointGeneration generation) const;
 
  private:
@@ -137,7 +137,7 @@ class Replica {
   bool retired_ = false;
   int64_t reported_ms_ = INT64_MIN;
   int64_t trimmed_ms_ = INT64_MIN;
-  uint64_t least_stored_index_ = 0;  // Every member has stored this much, says the leader.
+  uint64_t least_stored_index_ = 0;  // The leader has reported that all members have this index.
   std::optional<int64_t>
       log_full_since_ms_;  // The follower has had no room for entries since then.
   // While the node wants a snapshot, this is the index of the last one that it was offered.

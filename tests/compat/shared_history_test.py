@@ -221,6 +221,11 @@ def case_failover_loses_no_write(binary, _folder):
         expect_equal(third, first)
 
 
+def await_end_of_failover(server):
+    """As in Redis, a write is refused if it arrives while the target is asked to take over."""
+    eventually("the failover ends", lambda: info(server)["master_failover_state"] == "no-failover")
+
+
 def case_failover_that_cannot_finish(binary, _folder):
     def state():
         return info(primary)["master_failover_state"]
@@ -245,6 +250,7 @@ def case_failover_that_cannot_finish(binary, _folder):
         run(replica, "ACL", "SETUSER", "default", "-psync")
         catch_up(primary, replica)
         eventually("it begins", lambda: attempt(primary, "FAILOVER") == "OK")
+        await_end_of_failover(primary)
         run(primary, "SET", "k", 5)
         expect("the refusal is logged", "rejected psync request" in primary.output())
         catch_up(primary, replica)
@@ -270,6 +276,7 @@ def case_failover_without_the_password(binary, _folder):
         follow(replica, primary)
         run(replica, "CONFIG", "SET", "requirepass", "secret")
         run(primary, "FAILOVER")
+        await_end_of_failover(primary)
         run(primary, "SET", "k", "v")
         expect("the log gives advice", "set 'masterauth'" in primary.output())
 

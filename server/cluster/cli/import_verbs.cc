@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "aof/check/time_text.h"
+#include "engine/commands/cluster_node.h"
 #include "engine/support/parse_text.h"
 #include "server/cluster/cli/import_follower.h"
 #include "server/cluster/cli/node_versions.h"
@@ -147,7 +148,7 @@ Status RestoreSettings(const ImportJob& job, SettingsRecord settings) {
       return {};
     }
     const std::string& reason = reply.error().message;
-    if (reason.starts_with("ERR ") && !reason.contains("leader"))
+    if (reason.starts_with("ERR ") && reason != commands::kNotLeaderReply)
       return MakeError(ErrorCode::kInvalidArgument, "the settings were refused: " + reason);
     job.progress.SetObstacle("the root", reason);
     std::this_thread::sleep_for(kImportPollPause);

@@ -4,13 +4,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <utility>
 
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/memory/background_writer.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 
 namespace holdfast {
 namespace {
@@ -31,43 +30,36 @@ ExpireCycle::ExpireCycle(Execution& execution)
 
 void ExpireCycle::Start(std::function<void()> look) {
   look_ = std::move(look);
-  thread_ = NewThread([this] { Loop(); });
-}
-
-void ExpireCycle::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  wake_.notify_all();
-  if (thread_.joinable()) thread_.join();
-}
-
-void ExpireCycle::Loop() {
-  NameThisThread("expire");
-  BackgroundWriter writer(execution_);
-  std::chrono::milliseconds pause = kPause;
-  while (true) {
-    {
-      std::unique_lock lock(mutex_);
-      if (wake_.wait_for(lock, pause, [this] { return stop_; })) break;
+  // The thread creates its writer in the first step, and destroys it with the task.
+  const auto step = [this, writer = std::shared_ptr<BackgroundWriter>(), pause = kPause]() mutable {
+    if (writer == nullptr) {
+      writer = std::make_shared<BackgroundWriter>(execution_);
+    } else {
+      Step(*writer, pause);
     }
-    WatchClock();
-    look_();
-    core_.keyspace().FreeDiscarded();
-    if (core_.loading()) continue;
-    const bool is_replica = core_.write_verdict().HasPrimary();
-    if (!is_replica) execution_.local_expiries().Clear();
-    local_file_.SaveIfDue();
-    if (!active_.load(std::memory_order_relaxed)) continue;
-    writer.thread.BeginTurn();
-    // CLIENT PAUSE promises that the data and the replication offset stand still.
-    size_t deleted = 0;
-    if (!writer.thread.batch.paused()) deleted = is_replica ? LocalRound(writer) : Round(writer);
-    pause = deleted > kKeysPerLook ? kBusyPause : kPause;
-    writer.thread.EndTurn();  // however the round ended: nobody else flushes what it appended
-  }
-  if (!core_.loading()) local_file_.Save();
+    return pause;
+  };
+  const auto save = [this] {
+    if (!core_.loading()) local_file_.Save();
+  };
+  thread_.Start({.name = "expire", .step = step, .at_end = save});
+}
+
+void ExpireCycle::Step(BackgroundWriter& writer, std::chrono::milliseconds& pause) {
+  WatchClock();
+  look_();
+  core_.keyspace().FreeDiscarded();
+  if (core_.loading()) return;
+  const bool is_replica = core_.write_verdict().HasPrimary();
+  if (!is_replica) execution_.local_expiries().Clear();
+  local_file_.SaveIfDue();
+  if (!active_.load(std::memory_order_relaxed)) return;
+  writer.thread.BeginTurn();
+  // CLIENT PAUSE promises that the data and the replication offset stand still.
+  size_t deleted = 0;
+  if (!writer.thread.batch.paused()) deleted = is_replica ? LocalRound(writer) : Round(writer);
+  pause = deleted > kKeysPerLook ? kBusyPause : kPause;
+  writer.thread.EndTurn();  // however the round ended: nobody else flushes what it appended
 }
 
 // A wall clock that leaps forward expires keys that nobody expected to go, one that is set back

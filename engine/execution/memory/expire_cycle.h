@@ -4,16 +4,15 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
+#include <chrono>
 #include <functional>
-#include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "engine/execution/memory/cold_expiry.h"
 #include "engine/execution/stages/local_expiry_file.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/support/periodic_thread.h"
 
 namespace holdfast {
 
@@ -30,7 +29,7 @@ class ExpireCycle {
 
   // `look`: see Execution.
   void Start(std::function<void()> look);
-  void Stop();
+  void Stop() { thread_.Stop(); }
   // Keeps the times that clients set on a replica in this directory. Call it while loading.
   void KeepLocalExpiriesIn(const std::string& directory) { local_file_.Open(directory); }
   // DEBUG SET-ACTIVE-EXPIRE.
@@ -41,7 +40,7 @@ class ExpireCycle {
     int database;
     std::string key;
   };
-  void Loop();
+  void Step(BackgroundWriter& writer, std::chrono::milliseconds& pause);
   void WatchClock();
   // One round over all shards, within a turn; returns how many keys were deleted.
   size_t Round(BackgroundWriter& writer);
@@ -56,13 +55,10 @@ class ExpireCycle {
   ColdExpiry cold_;
   LocalExpiryFile local_file_;
   std::atomic<bool> active_{true};
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool stop_ = false;
-  std::thread thread_;
   std::vector<Due> due_;
   UnixMs seen_wall_ms_ = 0;
   int64_t seen_monotonic_ns_ = 0;
+  PeriodicThread thread_;
 };
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
-// The functions and the Zipf distribution that collection_load.cc and cache_load.cc share. Both
-// programs have one thread. An error prints a message and ends the program with status 2.
+// The functions and the Zipf distribution that the load generators share. Each of these programs
+// has one thread. An error prints a message and ends the program with status 2.
 #pragma once
 
 #include <netinet/in.h>

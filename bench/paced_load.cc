@@ -17,8 +17,6 @@
 // SIGTERM. One line of CSV each: name, requests, per second, p50, p99, p99.9, longest
 // (microseconds), nil replies, error replies.
 #include <fmt/core.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -38,20 +36,17 @@
 #include <string_view>
 #include <vector>
 
+#include "bench/load_support.h"
 #include "holdfast/number.h"
 #include "holdfast/random.h"
 
 namespace holdfast {
 namespace {
 
-using Clock = std::chrono::steady_clock;
+using bench::Clock;
+using bench::Die;
 
 constexpr auto kLongestWait = std::chrono::milliseconds(10);
-
-[[noreturn]] void Die(std::string_view why) {
-  fmt::print(stderr, "paced_load: {}\n", why);
-  std::exit(2);
-}
 
 // Returns the end of the RESP2 value that begins at `at`, or npos if it is incomplete.
 size_t ValueEnd(std::string_view input, size_t at) {
@@ -75,17 +70,7 @@ size_t ValueEnd(std::string_view input, size_t at) {
 class Connection {
  public:
   Connection(uint16_t port, size_t commands, bool scans)
-      : socket_(::socket(AF_INET, SOCK_STREAM, 0)), commands_(commands), scans_(scans) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    const int on = 1;
-    if (socket_ < 0 ||
-        ::connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof(address)) != 0)
-      Die("cannot connect");
-    ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-  }
+      : socket_(bench::ConnectToLoopback(port)), commands_(commands), scans_(scans) {}
   ~Connection() { ::close(socket_); }
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;

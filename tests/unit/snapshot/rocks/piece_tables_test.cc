@@ -5,11 +5,9 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 #include <rocksdb/metadata.h>
-#include <rocksdb/utilities/checkpoint.h>
 
 #include <algorithm>
 #include <atomic>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -28,11 +26,12 @@
 #include "tests/sim/test_seed.h"
 #include "tests/sim/test_size.h"
 #include "tests/unit/snapshot/faulty_disk.h"
+#include "tests/unit/snapshot/rocks/tier_database_fixture.h"
 
 namespace holdfast::snapshot {
 namespace {
 
-class PieceTablesTest : public testing::Test {
+class PieceTablesTest : public TierDatabaseFixture {
  protected:
   using Effort = PieceCleaner::Effort;
   using Numbers = std::vector<uint64_t>;
@@ -42,37 +41,8 @@ class PieceTablesTest : public testing::Test {
     std::string bytes;
   };
 
-  void SetUp() override {
-    ASSERT_NE(::mkdtemp(folder_.data()), nullptr);
-    options_ = {.directory = folder_ + "/tier",
-                .checkpoint = {},
-                .table_bytes = kLargestTable,
-                .disk = disk_};
-    Open();
-  }
-  void TearDown() override {
-    disk_->Heal();
-    database_.reset();
-    std::filesystem::remove_all(folder_);
-  }
+  PieceTablesTest() { options_.table_bytes = kLargestTable; }
 
-  void Open() {
-    database_.reset();
-    database_ = TierDatabase::Open(options_).value();
-  }
-  std::string Checkpoint() {
-    std::string path = fmt::format("{}/checkpoint-{}", folder_, ++checkpoints_);
-    rocksdb::Checkpoint* made = nullptr;
-    EXPECT_TRUE(rocksdb::Checkpoint::Create(database_->db, &made).ok());
-    EXPECT_TRUE(
-        std::unique_ptr<rocksdb::Checkpoint>(made)->CreateCheckpoint(path, UINT64_MAX).ok());
-    EXPECT_TRUE(database_->codec->WriteDictionaries(*database_->env, path));
-    return path;
-  }
-  void Restart() {
-    options_.checkpoint = Checkpoint();
-    Open();
-  }
   PieceTables& tables() { return database_->piece_family->tables(); }
   PieceCleaner& cleaner() { return *database_->piece_cleaner; }
   uint64_t DiskBytes() { return database_->catalog->DiskBytes(TableCatalog::kPieces); }
@@ -195,14 +165,9 @@ class PieceTablesTest : public testing::Test {
   }
   void RandomStep();
 
-  std::string folder_ = std::filesystem::temp_directory_path() / "holdfast-tables-XXXXXX";
-  const std::shared_ptr<FaultyDisk> disk_ = std::make_shared<FaultyDisk>();
-  LiveTierOptions options_;
-  std::unique_ptr<TierDatabase> database_;
   SeededRandom random_{1};
   std::map<uint64_t, Piece> live_;
   PieceCleaner::Clock::time_point now_ = PieceCleaner::Clock::now();
-  int checkpoints_ = 0;
 };
 
 constexpr uint64_t kRandomValues = 70;

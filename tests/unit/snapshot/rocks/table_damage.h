@@ -6,9 +6,7 @@
 #include <gtest/gtest.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/table.h>
-#include <rocksdb/utilities/checkpoint.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -25,43 +23,14 @@
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/sstable/table_layout.h"
 #include "tests/unit/snapshot/faulty_disk.h"
+#include "tests/unit/snapshot/rocks/tier_database_fixture.h"
 
 namespace holdfast::snapshot {
 
-class TableDamageTest : public testing::Test {
+class TableDamageTest : public TierDatabaseFixture {
  protected:
   using Entries = std::map<std::string, std::string>;
 
-  void SetUp() override {
-    ASSERT_NE(::mkdtemp(folder_.data()), nullptr);
-    options_ = {.directory = folder_ + "/tier", .checkpoint = {}, .disk = disk_};
-    Open();
-  }
-  void TearDown() override {
-    disk_->Heal();
-    database_.reset();
-    std::filesystem::remove_all(folder_);
-  }
-
-  void Open() {
-    database_.reset();
-    auto opened = TierDatabase::Open(options_);
-    if (!opened) std::fputs(opened.error().message.c_str(), stderr);
-    database_ = std::move(opened).value();
-  }
-  std::string Checkpoint() {
-    std::string path = fmt::format("{}/checkpoint-{}", folder_, ++checkpoints_);
-    rocksdb::Checkpoint* made = nullptr;
-    EXPECT_TRUE(rocksdb::Checkpoint::Create(database_->db, &made).ok());
-    EXPECT_TRUE(
-        std::unique_ptr<rocksdb::Checkpoint>(made)->CreateCheckpoint(path, UINT64_MAX).ok());
-    EXPECT_TRUE(database_->codec->WriteDictionaries(*database_->env, path));
-    return path;
-  }
-  void Restart() {
-    options_.checkpoint = Checkpoint();
-    Open();
-  }
   TableRepairs& repairs() { return *database_->repairs; }
 
   // Zstd and LZ4 both shorten such text.
@@ -161,13 +130,8 @@ class TableDamageTest : public testing::Test {
     return ReadTableLayout(*TableBytes::Open(*disk_, PathOf(table)), table);
   }
 
-  std::string folder_ = std::filesystem::temp_directory_path() / "holdfast-tables-XXXXXX";
-  std::shared_ptr<FaultyDisk> disk_ = std::make_shared<FaultyDisk>();
-  LiveTierOptions options_;
-  std::unique_ptr<TierDatabase> database_;
   rocksdb::CompressionType compression_ = rocksdb::kLZ4Compression;
   SeededRandom random_{1};
-  int checkpoints_ = 0;
 };
 
 }  // namespace holdfast::snapshot

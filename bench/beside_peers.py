@@ -4,13 +4,15 @@
   bench/beside_peers.py --peers VALKEY REDIS8 --baseline OLD     the CPU time of each command
   bench/beside_peers.py --peers VALKEY --only zadd               one command
   bench/beside_peers.py --part always --peers REDIS              the rate with `appendfsync always`
+  bench/beside_peers.py --part types --peers REDIS               more commands of each data type
 
 The load is redis-benchmark's: 50 clients, 1 million random keys or elements, and values of 32
 bytes. As in redis-benchmark's own tests, the commands for collections use one key each. The rows
-whose names end in "-small" use 100,000 hashes instead. Before a row, 1 million commands create its
-data. Every server has one I/O thread, unless --io-threads gives Holdfast more. The servers take
-turns in each round, and each row compares Holdfast with the peer that is best in that row. A ratio
-above 1 means that Holdfast is better.
+whose names end in "-small" use 100,000 keys instead, and the part "types" draws all its keys and
+elements from 100,000. Before a row, 1 million commands create its data. Every server has one I/O
+thread, unless --io-threads gives Holdfast more. The servers take turns in each round, and each row
+compares Holdfast with the peer that is best in that row. A ratio above 1 means that Holdfast is
+better.
 """
 
 import argparse
@@ -39,6 +41,31 @@ COMMANDS = {
     "zadd": ["ZADD", "zset", ANY, "element:" + ANY],
     "lpush": ["LPUSH", "list", VALUE],
     "eval": ["EVAL", "return redis.call('GET', KEYS[1])", "1", "key:" + ANY],
+    "incr": ["INCR", "counter:" + ANY],
+    "mset": ["MSET", *["key:" + ANY, VALUE] * 10],
+    "sadd-small": ["SADD", "set:" + ANY, "element:" + ANY],
+    "sismember": ["SISMEMBER", "set", "element:" + ANY],
+    "sismember-small": ["SISMEMBER", "set:" + ANY, "element:" + ANY],
+    "zadd-small": ["ZADD", "zset:" + ANY, ANY, "element:" + ANY],
+    "zscore": ["ZSCORE", "zset", "element:" + ANY],
+    "zscore-small": ["ZSCORE", "zset:" + ANY, "element:" + ANY],
+    "zrange": ["ZRANGE", "zset", "0", "99"],
+    "lpush-small": ["LPUSH", "list:" + ANY, VALUE],
+    "lrange": ["LRANGE", "list", "0", "99"],
+    "lpop": ["LPOP", "list"],
+    "lpop-small": ["LPOP", "list:" + ANY],
+    "xadd": ["XADD", "stream", "*", "field", VALUE],
+    "xadd-small": ["XADD", "stream:" + ANY, "*", "field", VALUE],
+    "xreadgroup": ["XREADGROUP", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "stream", ">"],
+}
+# The part "types" runs these commands. Each is mapped to the command that creates its data.
+TYPE_COMMANDS = {
+    "incr": None, "mset": None,
+    "hset": None, "hset-small": None, "hget": "hset", "hget-small": "hset-small",
+    "sadd": None, "sadd-small": None, "sismember": "sadd", "sismember-small": "sadd-small",
+    "zadd": None, "zadd-small": None, "zscore": "zadd", "zscore-small": "zadd-small",
+    "zrange": "zadd", "lpush": None, "lpush-small": None, "lrange": "lpush", "lpop": "lpush",
+    "lpop-small": "lpush-small", "xadd": None, "xadd-small": None, "xreadgroup": "xadd",
 }
 
 
@@ -55,6 +82,7 @@ class Part(NamedTuple):
     policy: str
     by_rate: bool  # The ratio compares commands per second. Otherwise it compares CPU time.
     rows: list[Row]
+    setup: tuple[str, ...] = ()  # Each server runs this command first.
 
 
 PARTS = {
@@ -69,6 +97,10 @@ PARTS = {
         Row("hget-small", 100, 100_000, "hset-small", KEYS // 10)]),
     "always": Part("Commands per second (CPU time per command in ns), with `appendfsync always`",
                    "always", True, [Row("set", 1, 40_000, None), Row("set", 16, 250_000, None)]),
+    "types": Part("CPU time per command in ns, with 100,000 keys or elements and without the AOF",
+                  "off", False, [Row(command, 16, 200_000, filled_by, KEYS // 10)
+                                 for command, filled_by in TYPE_COMMANDS.items()],
+                  setup=("XGROUP", "CREATE", "stream", "g", "0", "MKSTREAM")),
 }
 
 Samples = dict[str, list[dict[str, float]]]
@@ -104,6 +136,9 @@ def run(arguments: argparse.Namespace, binaries: dict[str, str]) -> None:
         for name, path in binaries.items():
             flags = flags_for(path, part.policy, arguments.io_threads if is_build(name) else 1)
             servers[name] = stack.enter_context(ServerProcess(path, flags))
+            if part.setup:
+                with servers[name].connect() as client:
+                    client.must(*part.setup)
         filled = set()
         for row in part.rows:
             if not is_selected(row, arguments):

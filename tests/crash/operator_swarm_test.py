@@ -41,7 +41,6 @@ import glob
 import os
 import shlex
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -49,7 +48,7 @@ import time
 import traceback
 
 from harness import skips
-from harness.campaign import Result, leave, parse_seeds, run_seeds
+from harness.campaign import Result, parse_seeds, run_chosen_seeds
 from harness.checks import Failed
 from harness.server_process import add_server_argument, is_redis, server_under_test
 from harness.small_volume import Skipped, Volume
@@ -222,24 +221,11 @@ def summarize(counts, found, seconds):
 
 def main():
     options = parse_options()
-    signal.signal(signal.SIGTERM, leave)
     options.mounts = can_mount()
-    chosen = vars(options).pop("seeds") or parse_seeds("1-" if options.seconds else DEFAULT_SEEDS)
-    if options.seed is not None:
-        chosen = [options.seed]
-    seeds = (seed for seed in chosen for _ in range(options.repeat))
-    started, counts, found = time.monotonic(), collections.Counter(), collections.defaultdict(list)
-    causes = []  # They are repeated at the end, which is all that the summary of CI shows.
-    for result in run_seeds(run_seed, seeds, options):
-        counts.update(result.counts, seeds=1)
-        if result.kind:
-            found[result.kind].append(result.seed)
-            causes.append(result.report.partition("\n")[0])
-            print(result.report, flush=True)
-        if counts["seeds"] % 50 == 0:
-            print("%d seeds so far" % counts["seeds"], flush=True)
+    started = time.monotonic()
+    counts, found, causes = run_chosen_seeds(run_seed, options, DEFAULT_SEEDS, progress_every=50)
     summarize(counts, found, time.monotonic() - started)
-    for cause in causes[:3]:
+    for cause in causes:
         print(cause)
     return skips.exit_status(bool(found))
 

@@ -56,19 +56,17 @@ A seed sends the same commands every time, but threads race differently, so a ra
 """
 
 import argparse
-import collections
 import gc
 import os
 import shlex
 import shutil
-import signal
 import sys
 import tempfile
 import time
 import traceback
 
 from harness import skips
-from harness.campaign import Result, leave, parse_seeds, run_seeds
+from harness.campaign import Result, parse_seeds, run_chosen_seeds
 from harness.resp import ConnectionLost
 from harness.server_process import add_server_argument, aof_check, built, server_under_test
 from harness.small_volume import Skipped, enter_mount_namespace
@@ -231,22 +229,9 @@ def why_no_mounts():
 
 def main():
     options = parse_options()
-    signal.signal(signal.SIGTERM, leave)
     options.cannot_mount = why_no_mounts()
-    chosen = vars(options).pop("seeds") or parse_seeds("1-" if options.seconds else DEFAULT_SEEDS)
-    if options.seed is not None:
-        chosen = [options.seed]
-    seeds = (seed for seed in chosen for _ in range(options.repeat))
-    started, counts, found = time.monotonic(), collections.Counter(), collections.defaultdict(list)
-    causes = []  # They are repeated at the end, which is all that the summary of CI shows.
-    for result in run_seeds(run_seed, seeds, options):
-        counts.update(result.counts, seeds=1)
-        if result.kind:
-            found[result.kind].append(result.seed)
-            causes.append(result.report.partition("\n")[0])
-            print(result.report, flush=True)
-        if counts["seeds"] % 100 == 0:
-            print("%d seeds so far" % counts["seeds"], flush=True)
+    started = time.monotonic()
+    counts, found, causes = run_chosen_seeds(run_seed, options, DEFAULT_SEEDS, progress_every=100)
     print("%d seeds (%d embedded, %d with a cluster) in %.0f s (%.1f CPU seconds each): %d replies "
           "agreed with the model, %d could not be checked, %d writes were refused"
           % (counts["seeds"], counts["embedded"], counts["clustered"], time.monotonic() - started,
@@ -267,7 +252,7 @@ def main():
         skips.skip("tmpfs", options.cannot_mount)
     for kind, failed in sorted(found.items()):
         print("%-12s in %d: %s" % (kind, len(failed), " ".join(map(str, sorted(failed)))))
-    for cause in causes[:3]:
+    for cause in causes:
         print(cause)
     print("FAILED" if found else "no findings")
     return skips.exit_status(bool(found))

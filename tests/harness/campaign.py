@@ -50,6 +50,29 @@ def leave(*_):
     sys.exit(1)
 
 
+def run_chosen_seeds(run_seed, options, default_seeds, progress_every):
+    """Runs the seeds that --seed, --seeds and --repeat choose, and prints each finding.
+
+    Returns the sum of the counts, the failed seeds by the kind of their finding, and the first
+    lines of the first three reports. The caller prints those lines last, because the summary of CI
+    shows only the end of the output."""
+    signal.signal(signal.SIGTERM, leave)
+    chosen = vars(options).pop("seeds") or parse_seeds("1-" if options.seconds else default_seeds)
+    if options.seed is not None:
+        chosen = [options.seed]
+    seeds = (seed for seed in chosen for _ in range(options.repeat))
+    counts, found, causes = collections.Counter(), collections.defaultdict(list), []
+    for result in run_seeds(run_seed, seeds, options):
+        counts.update(result.counts, seeds=1)
+        if result.kind:
+            found[result.kind].append(result.seed)
+            causes.append(result.report.partition("\n")[0])
+            print(result.report, flush=True)
+        if counts["seeds"] % progress_every == 0:
+            print("%d seeds so far" % counts["seeds"], flush=True)
+    return counts, found, causes[:3]
+
+
 def parse_campaign(description, default_seeds, options=()):
     """Reads the command line of a swarm test. `options` come from `option` in cases.py."""
     parser = argparse.ArgumentParser(description=description,

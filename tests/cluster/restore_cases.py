@@ -7,6 +7,7 @@ import shlex
 import subprocess
 import time
 
+from harness.aof_checker import run_aof_check
 from harness.checks import PATIENCE_S, expect
 from harness.nodes import TESTS, wait_for
 from harness.replication import info, peer, run, syncs
@@ -20,9 +21,8 @@ def checker_of(node):
 
 
 def check(node, *options):
-    command = [checker_of(node), *options, node.folder]
-    return subprocess.run(command, stdin=subprocess.DEVNULL, text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, check=False, timeout=PATIENCE_S)
+    return run_aof_check(*options, node.folder, status=None, program=checker_of(node),
+                         stderr=subprocess.STDOUT)
 
 
 def files_of(folder):

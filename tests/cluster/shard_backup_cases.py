@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 
 from bootstrap_cases import lose_volume
+from harness.aof_checker import run_aof_check
 from harness.checks import PATIENCE_S, expect
 from harness.groups import key_in, slot_of
 from harness.nodes import TESTS, is_error, wait_for
@@ -25,10 +26,7 @@ HISTORY = ["--snapshot-keep", "3"]
 
 
 def run_checker(node, *words, status=0):
-    run = subprocess.run([checker_of(node), *map(str, words)], stdin=subprocess.DEVNULL, text=True,
-                         capture_output=True, check=False, timeout=PATIENCE_S)
-    expect("aof-check %s ends with %d: %s" % (words, status, run), run.returncode == status)
-    return run.stdout
+    return run_aof_check(*words, status=status, program=checker_of(node)).stdout
 
 
 def follow(stage, title, node, block=0, lines=None, values=()):

@@ -9,10 +9,11 @@ import subprocess
 import sys
 import time
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import eventually, expect
 from harness.resp import encode
-from harness.server_process import ServerProcess, aof_check, free_port, logged
+from harness.server_process import ServerProcess, free_port, logged
 
 HINT = "eviction-action is not set"
 TINY = "less than 1 MB"
@@ -175,8 +176,8 @@ def case_cause_and_result_of_a_save(binary, _):
 
 
 def check(*arguments, answer=""):
-    done = subprocess.run([aof_check(), *map(str, arguments)], input=answer, text=True, timeout=60,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = run_aof_check(*arguments, status=None, input=answer, stderr=subprocess.STDOUT,
+                         timeout=60)
     return done.returncode, done.stdout
 
 

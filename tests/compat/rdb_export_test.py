@@ -23,12 +23,12 @@ import sys
 import tarfile
 import time
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import expect
 from harness.key_contents import READERS, as_map, run_all, scan_keys
 from harness.references import redis8_server, skip_redis8, skip_valkey, valkey_server
-from harness.server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, logged,
-                                    memory_only)
+from harness.server_process import REDIS_SERVER, REPOSITORY, ServerProcess, logged, memory_only
 
 DEBUG = ["--enable-debug-command", "yes"]
 LATEST_REDIS_FIELD_TIME = 2 ** 46 - 1
@@ -105,8 +105,7 @@ def expect_equal(what, found, wanted):
 
 
 def run_export(*arguments, **options):
-    run = subprocess.run([aof_check(), *arguments], capture_output=True, text=True, timeout=120,
-                         check=False, **options)
+    run = run_aof_check(*arguments, status=None, **options)
     return run.returncode, run.stdout + run.stderr
 
 

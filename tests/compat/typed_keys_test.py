@@ -10,11 +10,12 @@ import os
 import subprocess
 import sys
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import attempt, catch_up, follow, info, peer, run
 from harness.resp import encode
-from harness.server_process import REDIS_SERVER, ServerProcess, aof_check, logged
+from harness.server_process import REDIS_SERVER, ServerProcess, logged
 from harness.typed_keys import CAPACITIES, DOCUMENTS, create_keys, describe_key, expect_keys
 
 DEBUG = ["--enable-debug-command", "yes"]
@@ -29,12 +30,7 @@ redis.register_command{name = 'bf.add', arity = 3, flags = {'write'}, keys = {1}
 
 
 def check_files(*arguments, status=0):
-    done = subprocess.run([aof_check(), *arguments], stdin=subprocess.DEVNULL, text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120,
-                          check=False)
-    expect("aof-check %s exits with %d: %s" % (arguments, status, done.stdout),
-           done.returncode == status)
-    return done.stdout
+    return run_aof_check(*arguments, status=status, stderr=subprocess.STDOUT).stdout
 
 
 def expect_import(binary, path, digests):

@@ -11,14 +11,14 @@ import os
 import random
 import shutil
 import signal
-import subprocess
 import sys
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import await_link, follow, info
 from harness.resp import ReplyError, parse
-from harness.server_process import ServerProcess, aof_check
+from harness.server_process import ServerProcess
 from saving import save
 
 FLAGS = ["--enable-debug-command", "yes", "--warmup", "no", "--save", "",
@@ -277,9 +277,8 @@ def expect_no_whole_copy(store):
     expect("a backup is refused: " + refusal, "DAMAGE DISCARD" in refusal and "PARTIAL" in refusal)
     for _ in range(2):
         store.must("BACKUP", "TO", store.folder + "-partial", "PARTIAL")
-    export = subprocess.run([aof_check(), "--export-rdb", store.folder + ".rdb",
-                             store.folder + "-partial"],
-                            capture_output=True, text=True, check=False)
+    export = run_aof_check("--export-rdb", store.folder + ".rdb", store.folder + "-partial",
+                           status=None)
     expect("an export is refused", export.returncode and "--fix" in export.stdout + export.stderr)
     with ServerProcess(store.server.binary, FLAGS) as replica, replica.connect() as client:
         client.must("SET", "own", 1)
@@ -411,18 +410,13 @@ def replace_with_damaged_copy(path):
 
 def case_table_is_restored_from_its_twin(binary, folder):
     """Only the checkpoint has lost the table, and the live tier still has it."""
-    def check(store, *flags):
-        return subprocess.run([aof_check(), *flags, store.folder], capture_output=True, text=True,
-                              check=False)
-
     def lose_table(store, damage, fixes):
         damage(max(checkpoint_tables(store), key=os.path.getsize))
-        checked = check(store)
-        expect("aof-check finds the damage", checked.returncode == 1)
+        checked = run_aof_check(store.folder, status=1)
         if damage is os.unlink:
             expect("it says that nothing is lost", "no data is lost" in checked.stderr)
         if fixes:
-            expect("--fix works", check(store, "--fix", "--yes").returncode == 0)
+            run_aof_check("--fix", "--yes", store.folder)
             shutil.rmtree(os.path.join(store.folder, "live-tier"))
 
     with Store(binary, folder) as store:

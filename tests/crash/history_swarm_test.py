@@ -14,18 +14,18 @@ import os
 import random
 import re
 import shutil
-import subprocess
 import sys
 import tempfile
 import time
 import traceback
 from pathlib import Path
 
+from harness.aof_checker import run_aof_check
 from harness.campaign import Result, parse_campaign, report_campaign
 from harness.cases import PROBLEMS
 from harness.checks import PATIENCE_S, expect
 from harness.deployment import await_saves, call
-from harness.server_process import ServerProcess, aof_check
+from harness.server_process import ServerProcess
 from harness.shifted_clock import ShiftedClock
 
 POSITION = re.compile(r"\d+\.\d{3}@\d+")
@@ -34,8 +34,7 @@ Mark = collections.namedtuple("Mark", "time state")
 
 
 def check(*arguments):
-    run = subprocess.run([aof_check(), *map(str, arguments)], capture_output=True, text=True,
-                         check=False, timeout=PATIENCE_S)
+    run = run_aof_check(*arguments, status=None)
     return run.returncode, run.stdout, run.stderr
 
 

@@ -17,11 +17,12 @@ import tempfile
 import time
 from pathlib import Path
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.faulty_disk import faulty_disk_wrapper
 from harness.resp import encode
-from harness.server_process import REDIS_SERVER, ServerProcess, aof_check
+from harness.server_process import REDIS_SERVER, ServerProcess
 from harness.shifted_clock import ShiftedClock
 from harness.skips import skip
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume
@@ -90,10 +91,7 @@ class Store(ServerProcess):
 
 
 def check(*arguments, status=0):
-    run = subprocess.run([aof_check(), *map(str, arguments)], capture_output=True, text=True,
-                         check=False, timeout=PATIENCE_S)
-    expect("aof-check %s exits with %d: %s" % (arguments, run.returncode, run.stdout + run.stderr),
-           run.returncode == status)
+    run = run_aof_check(*arguments, status=status)
     return run.stdout + run.stderr
 
 

@@ -5,13 +5,13 @@ The replica must end with a whole data set, and aof-check must not export a part
 """
 
 import os
-import subprocess
 import sys
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect, wait_until
 from harness.replication import attempt, await_error, peer, run
-from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check, logged
+from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, logged
 
 KEYS = 5000
 
@@ -28,17 +28,13 @@ def hold_in_load(replica):
     expect("clients get no part", attempt(replica, "DBSIZE").startswith("LOADING"))
 
 
-def run_checker(*arguments):
-    return subprocess.run([aof_check(), *arguments], capture_output=True, text=True, timeout=120)
-
-
 def expect_no_export(replica, target):
     for option in ("--export", "--export-rdb"):
-        result = run_checker(option, target, replica.folder)
+        result = run_aof_check(option, target, replica.folder, status=None)
         expect("%s is refused: %s" % (option, result),
                result.returncode != 0 and "full-sync.rdb" in result.stderr)
         expect("no file is left", not os.listdir(os.path.dirname(target)))
-    result = run_checker(replica.folder)
+    result = run_aof_check(replica.folder, status=None)
     expect("a check warns: %s" % result,
            result.returncode == 0 and "the data is incomplete" in result.stderr)
 
@@ -68,14 +64,15 @@ def check_stop(binary, folder, flags, stop):
         stop(replica)
         expect_no_export(replica, target)
         kept = os.path.join(replica.folder, "full-sync.rdb")
-        result = run_checker("--export-rdb", target, kept)
+        result = run_aof_check("--export-rdb", target, kept, status=None)
         expect("the advice works: %s" % result, result.returncode == 0)
         with peer(REDIS_SERVER, folder=folder) as redis:
             expect("the export has all keys", run(redis, "DBSIZE") == KEYS)
         expect("the start completes the load", run(replica.start(), "DBSIZE") == KEYS)
         run(replica, "SET", "new", 1)
         eventually("the file is removed", lambda: not os.path.exists(kept))
-        result = run_checker("--export", os.path.join(folder, "whole.aof"), replica.folder)
+        result = run_aof_check("--export", os.path.join(folder, "whole.aof"), replica.folder,
+                               status=None)
         expect("whole data is exported: %s" % result, result.returncode == 0)
 
 

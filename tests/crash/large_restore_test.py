@@ -15,10 +15,11 @@ import sys
 import tempfile
 from pathlib import Path
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, expect
 from harness.key_contents import describe_all, run_all
-from harness.server_process import ServerProcess, aof_check
+from harness.server_process import ServerProcess
 from harness.slow_disk import SlowDisk, Speed
 
 QUIET = ("--save", "", "--warmup", "no", "--cold-scrub-rate", 0)
@@ -79,11 +80,8 @@ def damage(directory, needle):
 def check(*arguments, status=0, disk=None):
     if disk is not None:
         disk.reset()
-    run = subprocess.run([*(disk.wrapper if disk else ()), aof_check(), *map(str, arguments)],
-                         text=True, capture_output=True, timeout=10 * PATIENCE_S, check=False)
-    expect(f"aof-check {arguments} exits with {run.returncode}:\n{run.stdout}{run.stderr}",
-           run.returncode == status)
-    return run
+    return run_aof_check(*arguments, status=status, wrapper=disk.wrapper if disk else (),
+                         timeout=10 * PATIENCE_S)
 
 
 def restore(source, folder, *patterns, more=(), status=0, disk=None):
@@ -128,9 +126,8 @@ def case_more_tables_than_open_files(binary, folder):
         expect("the store has many tables", len(tables_in(server.folder)) > most_files)
         for place in (folder, other_file_system):
             output = Path(place, "keys.resp")
-            subprocess.run(["prlimit", f"--nofile={most_files}", aof_check(), "--match", "key:7:1",
-                            "--export", output, server.folder], check=True,
-                           stdout=subprocess.DEVNULL, timeout=10 * PATIENCE_S)
+            run_aof_check("--match", "key:7:1", "--export", output, server.folder,
+                          wrapper=["prlimit", f"--nofile={most_files}"], timeout=10 * PATIENCE_S)
             expect("the value is exported", value_of("key:7:1", 40_000) in output.read_bytes())
 
 

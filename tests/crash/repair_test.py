@@ -10,12 +10,12 @@ import glob
 import os
 import re
 import shutil
-import subprocess
 import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from harness.aof_checker import run_aof_check  # noqa: E402
 from harness.cases import run_campaign  # noqa: E402
 from harness.checks import Failed, expect  # noqa: E402
 from harness.server_process import ServerFailed, ServerProcess, aof_check, logged  # noqa: E402
@@ -74,18 +74,14 @@ def refusal(binary, flags, folder):
         return str(failed)
 
 
-def check(*arguments):
-    return subprocess.run([aof_check(), *arguments], capture_output=True, text=True, check=False)
-
-
 def repair(binary, flags, folder, left):
     before = listing(folder)
     said = refusal(binary, flags, folder)
     advice = re.search(r"'aof-check --fix ([^']+)'", said)
     expect("no repair is advised: " + said, advice)
-    expect("aof-check does not report the damage", check(advice[1]).returncode == 1)
+    run_aof_check(advice[1], status=1)
     expect("the refusal or the check changed files", listing(folder) == before)
-    fixed = check("--fix", "--yes", advice[1])
+    fixed = run_aof_check("--fix", "--yes", advice[1], status=None)
     expect("the repair fails: " + fixed.stdout + fixed.stderr, fixed.returncode == 0)
     wanted = [item(number) for number in range(left)]
     for _ in range(2):  # the second start shows that the repaired log takes new writes

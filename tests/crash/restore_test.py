@@ -26,6 +26,7 @@ import time
 from pathlib import Path
 
 from harness import skips, typed_keys
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, option, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.key_contents import describe_all, run_all
@@ -37,13 +38,8 @@ RESTORE, EXPORT = ("--restore",), ("--match", "*", "--export")
 FAR_MS = typed_keys.FAR_MS
 
 
-def check(*arguments, status=0, env=None):
-    """Runs aof-check. With the status None, any status is accepted."""
-    run = subprocess.run([aof_check(), *arguments], text=True, capture_output=True, env=env,
-                         timeout=10 * PATIENCE_S, check=False)
-    expect(f"aof-check {arguments} exits with {run.returncode}:\n{run.stdout}{run.stderr}",
-           status in (None, run.returncode))
-    return run
+def check(*arguments, **options):
+    return run_aof_check(*arguments, timeout=10 * PATIENCE_S, **options)
 
 
 def history(server):

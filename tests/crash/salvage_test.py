@@ -26,6 +26,7 @@ import subprocess
 import sys
 import time
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, option, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import parse
@@ -234,8 +235,7 @@ def read_lists(paths):
 
 
 def check(*arguments):
-    run = subprocess.run([aof_check(), *arguments], stdin=subprocess.DEVNULL, check=False,
-                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
+    run = run_aof_check(*arguments, status=None, text=False, stderr=subprocess.STDOUT, timeout=300)
     expect("the output is printable: %r" % run.stdout, re.fullmatch(rb"[ -~\n]*", run.stdout))
     return run.returncode, run.stdout.decode()
 

@@ -8,14 +8,13 @@ and a reader that does not would lose the value, its encoding or the expiry time
 import json
 import os
 import random
-import subprocess
 import sys
 
+from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import await_link, catch_up, info
 from harness.resp import ReplyError
-from harness.server_process import aof_check
 from harness.typed_keys import FAR_MS
 from saving import save
 from separate_strings_test import await_tier_below, flip_a_byte_of_a_string
@@ -117,15 +116,6 @@ def expect_contents(store, when, expected):
     for name in sorted(found.keys() | expected.keys(), key=str):
         expect("%s, %s is %r instead of %r" % (when, name, found.get(name), expected.get(name)),
                found.get(name) == expected.get(name))
-
-
-def run_aof_check(*arguments, status=0):
-    expect("aof-check was built", aof_check())
-    run = subprocess.run([aof_check(), *arguments], capture_output=True, timeout=PATIENCE_S)
-    output = (run.stdout + run.stderr).decode(errors="replace")
-    expect("aof-check %s ends with %d: %s" % (arguments[0], run.returncode, output),
-           run.returncode == status)
-    return output
 
 
 def case_each_type_is_separate(options, folder):
@@ -314,7 +304,8 @@ def case_a_flipped_byte_is_discarded(options, folder):
 def case_a_flipped_byte_is_repaired_offline(options, folder):
     with Store(options, folder, *QUIET, "--snapshot-keep", 1) as store:
         dumps = damage_the_checkpoint(options, store)
-        expect("aof-check advises --fix", "--fix" in run_aof_check(store.folder, status=1))
+        checked = run_aof_check(store.folder, status=1)
+        expect("aof-check advises --fix", "--fix" in checked.stdout + checked.stderr)
         run_aof_check("--fix", "--yes", store.folder)
         run_aof_check(store.folder)
         store.restart()

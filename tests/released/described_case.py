@@ -27,15 +27,15 @@ that the second start reads what the current code wrote on top of the old files.
 
 import json
 import os
-import subprocess
 import tempfile
 
+from harness.aof_checker import run_aof_check
 from harness.cases import PROBLEMS
-from harness.checks import PATIENCE_S, Failed, eventually, expect
+from harness.checks import Failed, eventually, expect
 from harness.key_contents import as_json, as_map, describe_all, describe_keys, run_all
 from harness.nodes import fields
 from harness.resp import Client, ReplyError
-from harness.server_process import ServerProcess, aof_check
+from harness.server_process import ServerProcess
 
 ITEM = "added by the test"
 CHANGE_AND_UNDO = {
@@ -150,10 +150,7 @@ def check_history(binary, files, wanted):
     for point in wanted.get("earlier", []):
         with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder:
             data = os.path.join(folder, "data")
-            run = subprocess.run([aof_check(), "--at", point["time"], "--restore", data, files],
-                                 capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-            expect("the restore to %s fails: %s" % (point["time"], run.stdout + run.stderr),
-                   run.returncode == 0)
+            run_aof_check("--at", point["time"], "--restore", data, files)
             with ServerProcess(binary, folder=data) as server, \
                     server.connect(timeout_s=60) as client:
                 expect_equal("the keys that differ at %s" % point["time"],

@@ -16,7 +16,6 @@ import argparse
 import hashlib
 import json
 import os
-import subprocess
 import sys
 import tarfile
 import tempfile
@@ -26,10 +25,11 @@ import cluster_case
 import described_case
 import replica_case
 import sharded_case
+from harness.aof_checker import run_aof_check
 from harness.cases import PROBLEMS, select_names
 from harness.checks import expect
 from harness.resp import parse
-from harness.server_process import ServerProcess, add_server_argument, aof_check, server_under_test
+from harness.server_process import ServerProcess, add_server_argument, server_under_test
 
 HERE = Path(__file__).resolve().parent
 # How the directories were served that need other options than the defaults.
@@ -90,16 +90,11 @@ def check_strings(binary, folder, wanted):
     described_case.start_twice(start)
 
 
-def expect_sound(folder):
-    run = subprocess.run([aof_check(), folder], capture_output=True, text=True, check=False)
-    expect("aof-check says: " + (run.stdout + run.stderr).strip()[-500:], run.returncode == 0)
-
-
 def check_case(binary, folder, wanted):
     if wanted.get("aof_check", True):
         nodes = wanted["cluster"]["nodes"] if "cluster" in wanted else wanted.get("groups", [])
         for directory in [os.path.join(folder, node["name"]) for node in nodes] or [folder]:
-            expect_sound(directory)
+            run_aof_check(directory)
     if "cluster" in wanted:
         cluster_case.check(binary, folder, wanted)
     elif "groups" in wanted:

@@ -6,6 +6,7 @@ import re
 import tempfile
 import time
 
+from harness.aof_checker import run_aof_check
 from operator_swarm import history_faults
 from operator_swarm.ledger import Contents, State, numbers_in
 from operator_swarm.servers import Member
@@ -88,7 +89,7 @@ def restore(deployment, server, when, output):
     """Returns the contents of the output, or None, and what aof-check has said."""
     path = os.path.join(tempfile.mkdtemp(dir=deployment.backups.folder), "restored")
     what = "the output of --at %s %s on %s" % (when, " ".join(output), server)
-    run = history_faults.run_aof_check("--at", when, *output, path, server.folder)
+    run = run_aof_check("--at", when, *output, path, server.folder, status=None)
     deployment.note("%s: status %d" % (what, run.returncode))
     if "--match" in output and "no key matched at that time" in run.stderr:
         # The first position of a history may be the empty store, and then no file is written.

@@ -3,20 +3,13 @@ retained log, or another directory in the place of the server's."""
 
 import os
 import shutil
-import subprocess
 from pathlib import Path
 
-from harness.checks import PATIENCE_S
+from harness.aof_checker import run_aof_check
 from harness.nodes import is_error
-from harness.server_process import aof_check
 from swarm.finding import Finding
 
 LOGS = "appendonlydir"
-
-
-def run_aof_check(*arguments):
-    return subprocess.run([aof_check(), *arguments], text=True, capture_output=True,
-                          timeout=PATIENCE_S, check=False)
 
 
 def step_clock(deployment, rng):
@@ -48,8 +41,8 @@ def damage_retained_log(deployment, server, rng):
     path.write_bytes(data)
     if rng.random() < 0.5:
         deployment.note("aof-check --fix on that file")
-        run_aof_check("--fix", "--yes", path)
-    run = run_aof_check(server.folder)
+        run_aof_check("--fix", "--yes", path, status=None)
+    run = run_aof_check(server.folder, status=None)
     if run.returncode != 1 or "restore of some earlier times" not in run.stdout:
         raise Finding("history", "a check misses the damage: " + run.stdout + run.stderr)
     deployment.counts["damaged histories"] += 1
@@ -60,8 +53,8 @@ def damage_retained_log(deployment, server, rng):
 def repair_history(deployment, server):
     deployment.stop(server)
     deployment.note("aof-check --fix on %s" % server)
-    run = run_aof_check("--fix", "--yes", server.folder)
-    if run.returncode != 0 or run_aof_check(server.folder).returncode != 0:
+    run = run_aof_check("--fix", "--yes", server.folder, status=None)
+    if run.returncode != 0 or run_aof_check(server.folder, status=None).returncode != 0:
         raise Finding("history", "the damage stays after a repair: " + run.stdout + run.stderr)
 
 
@@ -72,7 +65,7 @@ def replace_directory(deployment, server, rng):
     other, own = server.folder + "-other", server.folder + "-own"
     if rng.random() < 0.5:
         shutil.copytree(server.folder, other)
-    elif run_aof_check("--restore", other, server.folder).returncode != 0:
+    elif run_aof_check("--restore", other, server.folder, status=None).returncode != 0:
         raise Finding("backup", "the present data of %s cannot be restored" % server)
     deployment.verify()
     deployment.await_writes()

@@ -23,7 +23,7 @@ import sys
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.advice import (disk_predictions, figures, predictions, read_through, real_hit_ratio,
+from harness.advice import (disk_predictions, predictions, read_through, real_hit_ratio,
                             total_hit_ratio)
 from harness.resp import encode
 from harness.server_process import ServerProcess, add_server_argument, server_under_test
@@ -61,7 +61,7 @@ def check_accuracy(options: argparse.Namespace, name: str, trace: Sequence[int])
     with start(options, limit, options.policy, True) as server, server.connect() as client:
         read_through(client, trace, options.value_bytes)
         advised, own_ratio = predictions(client), real_hit_ratio(client)
-        state = figures(client, "advice")
+        state = client.info("advice")
     memory = 100 * int(state["advice_memory_bytes"]) / limit
     print("%s: maxmemory is %.1f MB, the advice takes %.2f%% of it and samples %.2f%% of the keys"
           % (name, limit / 2**20, memory, 100 * float(state["advice_sample_ratio"])))
@@ -132,9 +132,9 @@ def check_hot_keys(options: argparse.Namespace) -> bool:
                          (("GET", "key:%d" % key) for key in reads)):
             subprocess.run([*cli, "--pipe"], input=b"".join(encode(*each) for each in commands),
                            stdout=subprocess.DEVNULL, check=True)
-        before = figures(client, "tiering")
+        before = client.info("tiering")
         output = subprocess.run([*cli, "--hotkeys"], capture_output=True, text=True, check=True)
-        loaded = int(figures(client, "tiering")["loaded_keys"]) - int(before["loaded_keys"])
+        loaded = int(client.info("tiering")["loaded_keys"]) - int(before["loaded_keys"])
     named = {int(key) for key in re.findall(r"key:(\d+)", output.stdout.split("summary")[1])}
     found = len(named & set(range(10)))
     print("redis-cli named %d of the 10 hottest keys, and loaded %d of %s cold keys"

@@ -33,7 +33,6 @@ import sys
 from pathlib import Path
 from statistics import fmean
 
-from harness.advice import figures
 from harness.server_process import ServerProcess, add_server_argument, server_under_test
 from sized_traces import read_sized_trace
 
@@ -152,7 +151,7 @@ def report_through_server(binary: str, path: str) -> None:
                 replies = client.pipeline([("GET", key) for key in trace[at:at + PIPELINE]])
                 if any(len(reply) < VALUE_BYTES for reply in replies):
                     sys.exit("the server did not return a value: %r" % min(replies, key=len))
-            info = figures(client, "tiering")
+            info = client.info("tiering")
         loaded = int(info["loaded_keys"])
         print("| %.1f MB | %d | %d | %d | %.2f |"
               % (limit / 2**20, keys - int(info["cold_keys"]), len(trace), loaded,

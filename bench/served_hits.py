@@ -20,7 +20,6 @@ from collections import OrderedDict
 from collections.abc import Sequence
 from pathlib import Path
 
-from harness.advice import figures
 from harness.checks import eventually
 from harness.references import redis8_server
 from harness.resp import Client
@@ -140,9 +139,9 @@ def compare_on_disk(options: argparse.Namespace) -> None:
 def hits_from_memory(client: Client, trace: SizedTrace, starts: Sequence[int]) -> list[float]:
     hits = []
     for start in starts:
-        loaded = int(figures(client, "tiering").get("loaded_keys", 0))
+        loaded = int(client.info("tiering").get("loaded_keys", 0))
         misses = count_misses(client, trace.part(start, start + WINDOW))
-        misses += int(figures(client, "tiering").get("loaded_keys", 0)) - loaded
+        misses += int(client.info("tiering").get("loaded_keys", 0)) - loaded
         hits.append(100 - 100 * misses / WINDOW)
     return hits
 
@@ -162,8 +161,8 @@ def hits_around_kill(options: argparse.Namespace, binary: str, flags: Sequence[s
             server.kill()
             server.start()
         with server.connect() as client:
-            eventually("the warm-up ends", lambda: figures(client, "tiering").get(
-                "tier_warmup_state") != "running")
+            eventually("the warm-up ends",
+                       lambda: client.info("tiering").get("tier_warmup_state") != "running")
             return hits + hits_from_memory(
                 client, trace, range(KILL_AT, KILL_AT + WINDOWS_AFTER * WINDOW, WINDOW))
 

@@ -35,7 +35,7 @@ class Cache:
         self._numbers = itertools.count()
 
     def info(self, name):
-        return int(re.search(r"\n%s:(\d+)" % name, self.must("INFO", "everything").decode())[1])
+        return int(self.client.info("everything")[name])
 
     def each(self, command, keys, *arguments):
         for first in range(0, len(keys), 20):

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 
-from harness.advice import (disk_predictions, figures, predictions, read_through, real_hit_ratio,
+from harness.advice import (disk_predictions, predictions, read_through, real_hit_ratio,
                             total_hit_ratio)
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
@@ -42,7 +42,7 @@ def with_typical_sample(binary, action, policy):
     for _ in range(60):
         with start(binary, action, *flags) as server, server.connect() as client:
             client.must("MGET", *range(KEYS))
-            advice = figures(client, "advice")
+            advice = client.info("advice")
             expected = KEYS * float(advice["advice_sample_ratio"])
             if abs(int(advice["advice_sampled_requests"]) - expected) < 0.03 * expected:
                 yield client
@@ -66,7 +66,7 @@ def check_advice(client):
                      2: (real * 1.4, 1), 4: (0.99, 1)}[factor]
         expect("%s at %s times the memory: %s beside a real %s" % (policy, factor, ratio, real),
                low <= ratio <= high)
-    memory = int(figures(client, "advice")["advice_memory_bytes"])
+    memory = int(client.info("advice")["advice_memory_bytes"])
     expect("the advice takes %d bytes" % memory, 0 < memory <= LIMIT // 100)
 
 
@@ -131,10 +131,10 @@ def case_store_that_refuses_writes(binary, _):
 
 def case_states(binary, _):
     with start(binary, "drop") as server, server.connect() as client:
-        expect("it is off by default", figures(client, "advice") == {"cache_advice_enabled": "0"})
+        expect("it is off by default", client.info("advice") == {"cache_advice_enabled": "0"})
         read_through(client, range(5000), 10)
         client.must("CONFIG", "SET", "cache-advice", "yes")
-        expect("it collects first", figures(client, "advice")["advice_status"] == "collecting")
+        expect("it collects first", client.info("advice")["advice_status"] == "collecting")
         read_through(client, list(range(5000)) * 50, 10)
         advised = predictions(client)
         expect("a warm store that never misses is advised so: %s" % advised,
@@ -146,7 +146,7 @@ def case_states(binary, _):
         client.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
         expect("another policy starts it again", not predictions(client))
         client.must("CONFIG", "SET", "maxmemory", 0)
-        expect("it needs a limit", figures(client, "advice")["advice_status"] == "no-maxmemory")
+        expect("it needs a limit", client.info("advice")["advice_status"] == "no-maxmemory")
 
 
 def case_deleted_keys_miss_at_every_size(binary, _):
@@ -179,14 +179,14 @@ def case_hot_keys(binary, _):
         read_through(client, range(30_000), 500)
         weights = [1 / (rank + 1) for rank in range(3000)]
         read_through(client, random.Random(2).choices(range(3000), weights, k=50_000), 500)
-        before = figures(client, "tiering")
+        before = client.info("tiering")
         output = subprocess.run(["redis-cli", *server.tool_flags(), "--hotkeys"], check=True,
                                 capture_output=True, text=True, timeout=120).stdout
         named = set(map(int, re.findall(r"keyname: \"?(\d+)", output)))
         expect("the hottest keys are among %s" % named, len(named & set(range(10))) >= 8)
         expect("there are cold keys", int(before["cold_keys"]) > 10_000)
         expect("no cold key is loaded",
-               figures(client, "tiering")["loaded_keys"] == before["loaded_keys"])
+               client.info("tiering")["loaded_keys"] == before["loaded_keys"])
 
 
 if __name__ == "__main__":

@@ -120,7 +120,7 @@ def case_groups_and_consumers(rng, key, names):
 
 
 def counter(client, name):
-    return int(client.must("INFO", "tiering").split(b"\r\n%s:" % name)[1].split(b"\r\n")[0])
+    return int(client.info("tiering")[name])
 
 
 def compare(options, case, reference, cold):
@@ -132,10 +132,10 @@ def compare(options, case, reference, cold):
             what = "step %d, %.40s," % (step, command)
             expect(what + " has the right reply",
                    cold.command(*command) == reference.command(*command))
-            expect(what + " causes no fault", counter(cold, b"cold_page_faults") == 0)
+            expect(what + " causes no fault", counter(cold, "cold_page_faults") == 0)
         if rng.randrange(3) > 0:
             cold.must("DEBUG", "SPILL")
-    expect("the commands have read cold pages", counter(cold, b"cold_pages_read") > options.steps)
+    expect("the commands have read cold pages", counter(cold, "cold_pages_read") > options.steps)
 
 
 def run(case, options, folder):

@@ -69,8 +69,8 @@ class Peer:
         self.counted = [0, 0]
 
     def info(self, section, *names):
-        text = self.client.must("INFO", section)
-        return [int(text.split(b"\r\n%s:" % name.encode())[1].split(b"\r\n")[0]) for name in names]
+        fields = self.client.info(section)
+        return [int(fields[name]) for name in names]
 
     def spill(self):
         if self.name == "spilled":

@@ -21,8 +21,7 @@ TINY = "less than 1 MB"
 
 def info(server):
     with server.connect() as client:
-        text = client.must("INFO", "persistence").decode()
-    return dict(line.split(":", 1) for line in text.split("\r\n") if ":" in line)
+        return client.info("persistence")
 
 
 def expect_in(text, *parts):

@@ -198,7 +198,7 @@ def case_stalled_log(binary, folder, _):
 
 
 def used_memory(client):
-    return int(re.search(r"used_memory:(\d+)", client.must("INFO", "memory").decode())[1])
+    return int(client.info("memory")["used_memory"])
 
 
 def case_slow_subscriber(binary, _, __):

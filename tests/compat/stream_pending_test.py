@@ -20,9 +20,8 @@ FILL = "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], i .. '-1', 'f', 'v') e
 
 
 def counters(client):
-    text = client.must("INFO", "tiering")
-    return [int(text.split(b"\r\n%s:" % name)[1].split(b"\r\n")[0])
-            for name in (b"cold_pages_read", b"cold_page_faults")]
+    info = client.info("tiering")
+    return [int(info["cold_pages_read"]), int(info["cold_page_faults"])]
 
 
 def cold(client, command, *more):

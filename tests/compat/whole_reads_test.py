@@ -60,8 +60,8 @@ def filling_commands():
 
 
 def figures(client, *names):
-    text = client.must("INFO")
-    return [int(text.split(b"\r\n%s:" % name.encode())[1].split(b"\r\n")[0]) for name in names]
+    info = client.info()
+    return [int(info[name]) for name in names]
 
 
 def read_long_reply(client, command, meanwhile=lambda: None):

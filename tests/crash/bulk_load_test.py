@@ -31,7 +31,7 @@ def unlimited(binary, path):
 
 
 def figure(client, name):
-    return int(client.must("INFO", "everything").split(b"\n%s:" % name.encode())[1].split()[0])
+    return int(client.info("everything")[name])
 
 
 def digest(client):

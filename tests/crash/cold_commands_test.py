@@ -155,8 +155,7 @@ class Pair:
             time.sleep(0.01)
 
     def add_counters(self):
-        lines = self.client.must("INFO", "everything").decode().splitlines()
-        info = dict(line.split(":", 1) for line in lines if ":" in line)
+        info = self.client.info("everything")
         self.counts.update({name: int(info.get(name, 0)) for name in COUNTERS})
 
     def kill(self):

@@ -61,8 +61,7 @@ class Store:
         return self.start()
 
     def field(self, name):
-        info = self.client.must("INFO", "tiering")
-        return int(info.split(b"\n%s:" % name.encode())[1].split()[0])
+        return int(self.client.info("tiering")[name])
 
     def send(self, commands, batch=100):
         """Returns for each command whether it ran. The only error may be a full disk."""

@@ -27,8 +27,7 @@ def start(binary, folder, flags, limit=LIMIT):
 
 
 def field(client, name):
-    return int(client.must("INFO", "tiering", "stats", "persistence")
-               .split(b"\n%s:" % name.encode())[1].split()[0])
+    return int(client.info("tiering", "stats", "persistence")[name])
 
 
 def write(client, command, size, total, first=0):

@@ -16,7 +16,7 @@ SMALL_KEYS = 20000
 
 
 def figure(client, name):
-    return int(client.must("INFO", "everything").split(b"\n%s:" % name.encode())[1].split()[0])
+    return int(client.info("everything")[name])
 
 
 def shrink(binary, folder, fill, touch):

@@ -45,7 +45,8 @@ class Store(ServerProcess):
             return client.must(*command)
 
     def field(self, name):
-        return int(self.must("INFO", "everything").split(b"\n%s:" % name.encode())[1].split()[0])
+        with self.connect(timeout_s=PATIENCE_S) as client:
+            return int(client.info("everything")[name])
 
     def files(self, pattern):
         return sorted(glob.glob(os.path.join(self.folder, "appendonlydir", pattern)))

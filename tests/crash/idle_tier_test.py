@@ -22,7 +22,7 @@ def for_each(client, count, call):
 
 
 def disk_bytes(client):
-    return int(client.must("INFO", "tiering").split(b"cold_disk_bytes:")[1].split()[0])
+    return int(client.info("tiering")["cold_disk_bytes"])
 
 
 def expect_idle(server, client):

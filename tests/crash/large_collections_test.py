@@ -99,7 +99,7 @@ def near_limit(server, what):
     samples, done = [], threading.Event()
 
     def used_memory(client):
-        return int(client.must("INFO", "memory").split(b"\nused_memory:")[1].split()[0])
+        return int(client.info("memory")["used_memory"])
 
     def sample():
         while not done.wait(0.005):

@@ -18,13 +18,8 @@ SMALLEST_RING = MB // 2
 CACHE = ["--eviction-action", "drop", "--maxmemory-policy", "allkeys-lru"]
 
 
-def figures(client):
-    lines = client.must("INFO", "everything").decode().split("\r\n")
-    return dict(line.split(":", 1) for line in lines if ":" in line)
-
-
 def figure(client, name):
-    return int(figures(client)[name])
+    return int(client.info("everything")[name])
 
 
 def fill(client, megabytes, keys=1 << 30):
@@ -38,7 +33,7 @@ def fill(client, megabytes, keys=1 << 30):
 def await_ring(client, size):
     """In a store without a cold tier, the ring is all that is neither data nor clients."""
     def ring_bytes():
-        now = figures(client)
+        now = client.info("everything")
         return (int(now["used_memory"]) - int(now["used_memory_dataset"])
                 - int(now["mem_clients_normal"]))
 

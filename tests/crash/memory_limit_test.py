@@ -39,8 +39,7 @@ end"""
 
 
 def figure(client, name):
-    text = client.must("INFO", "everything").decode()
-    return int(text.split("\r\n%s:" % name)[1].split("\r\n")[0])
+    return int(client.info("everything")[name])
 
 
 def run_all(client, commands, batch=100):

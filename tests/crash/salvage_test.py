@@ -214,7 +214,7 @@ def expect_only_list_lost(missing):
 
 
 def expect_field(client, name, wanted):
-    found = int(re.search(rb"\n%s:(\d+)" % name.encode(), client.must("INFO", "everything"))[1])
+    found = int(client.info("everything")[name])
     expect("%s is %d, not %d" % (name, wanted, found), found == wanted)
 
 

@@ -211,9 +211,8 @@ def name_of(form, names):
 
 
 def counters(client):
-    text = client.must("INFO", "tiering")
-    return [int(text.split(b"\n%s:" % name)[1].split()[0])
-            for name in (b"hot_bytes", b"cold_page_faults")]
+    info = client.info("tiering")
+    return [int(info["hot_bytes"]), int(info["cold_page_faults"])]
 
 
 @contextlib.contextmanager

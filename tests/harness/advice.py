@@ -27,26 +27,21 @@ def read_through(client: Client, trace: Sequence[int], value_bytes: int,
                     " ".join(map(str, trace[at:at + KEYS_PER_CALL])), *values)
 
 
-def figures(client: Client, *sections: str) -> dict[str, str]:
-    lines = client.must("INFO", *sections).decode().splitlines()
-    return dict(line.split(":", 1) for line in lines if ":" in line)
-
-
 def total_hit_ratio(client: Client) -> float:
     """Returns the share of all lookups that found their key, in memory or on disk."""
-    info = figures(client, "stats")
+    info = client.info("stats")
     hits, misses = int(info["keyspace_hits"]), int(info["keyspace_misses"])
     return hits / (hits + misses)
 
 
 def real_hit_ratio(client: Client) -> float:
     """Returns the share of all lookups that were answered from memory."""
-    return total_hit_ratio(client) * float(figures(client, "tiering")["hot_hit_ratio"])
+    return total_hit_ratio(client) * float(client.info("tiering")["hot_hit_ratio"])
 
 
 def advice_rows(client: Client, first_field: str) -> list[dict[str, str]]:
     return [dict(field.split("=") for field in value.split(","))
-            for value in figures(client, "advice").values() if value.startswith(first_field + "=")]
+            for value in client.info("advice").values() if value.startswith(first_field + "=")]
 
 
 def predictions(client: Client) -> dict[tuple[str, float], float]:

@@ -66,12 +66,10 @@ def parse_metrics(text):
 def read_info(client):
     """Maps each field to its text. A field of a line such as db0 is also there as "db0.keys"."""
     fields = {}
-    for line in client.must("INFO", "everything").decode(errors="replace").split("\r\n"):
-        name, colon, value = line.partition(":")
-        if colon:
-            fields[name] = value
-            for part, text in re.findall(r"(\w+)=([^,]*)", value):
-                fields["%s.%s" % (name, part)] = text
+    for name, value in client.info("everything").items():
+        fields[name] = value
+        for part, text in re.findall(r"(\w+)=([^,]*)", value):
+            fields["%s.%s" % (name, part)] = text
     return fields
 
 

@@ -19,7 +19,7 @@ import time
 
 from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.links import Links
-from harness.resp import Client, ConnectionLost, ReplyError
+from harness.resp import Client, ConnectionLost, ReplyError, parse_info
 from harness.server_process import REPOSITORY, ServerProcess, reserve_port
 
 TESTS = os.path.join(REPOSITORY, "tests")
@@ -45,9 +45,8 @@ def wait_for(what, probe, seconds=PATIENCE_S):
 
 def fields(text):
     """The name:value lines of INFO or CLUSTER INFO. Numbers become integers."""
-    pairs = (line.split(":", 1) for line in text.decode().splitlines() if ":" in line)
     return {name: int(value) if value.isdigit() and len(value) < 40 else value
-            for name, value in pairs}
+            for name, value in parse_info(text).items()}
 
 
 def run_tool(binary, *arguments, wrapper=(), check=True):

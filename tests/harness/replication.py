@@ -47,8 +47,8 @@ def attempt(server, *command):
 
 
 def info(server, section: str = "replication") -> dict[str, str]:
-    lines = run(server, "INFO", section).decode().splitlines()
-    return dict(line.split(":", 1) for line in lines if ":" in line)
+    with server.connect(timeout_s=PATIENCE_S) as client:
+        return client.info(section)
 
 
 def data_bytes(server) -> int:

@@ -165,6 +165,12 @@ def elements(raw):
     return found
 
 
+def parse_info(text):
+    """Maps each field of a reply to INFO or CLUSTER INFO to its text."""
+    lines = text.decode(errors="replace").splitlines()
+    return dict(line.split(":", 1) for line in lines if ":" in line)
+
+
 class Client:
     """One blocking connection. Replies come back as exact bytes."""
 
@@ -261,6 +267,10 @@ class Client:
         if isinstance(reply, ReplyError):
             raise AssertionError("%r: %s" % (args[:4], reply))
         return reply
+
+    def info(self, *sections):
+        """Returns the fields of these sections of INFO, as parse_info does."""
+        return parse_info(self.must("INFO", *sections))
 
     def pipeline(self, commands):
         """Sends all, returns the raw replies in order. A thread-free send: batches stay small."""

@@ -6,6 +6,7 @@ No client of the round uses that node, and a round has at most one of them.
 
 import contextlib
 
+from harness.resp import parse_info
 from swarm import invariants
 from swarm.configuration import MAIN, as_released
 from swarm.connections import call_at
@@ -44,7 +45,7 @@ def keeps_to_its_memory_limit(round_, follower):
             round_.bytes_under_way(paged=True), follower.options)
         round_.observers.append(round_.own(invariants.Observer(
             follower, (b"INFO", b"memory"),
-            lambda text: ceiling.check(invariants.parse_info(text)))))
+            lambda text: ceiling.check(parse_info(text)))))
         yield
         invariants.check_memory_returns(follower, 0)
     else:

@@ -48,10 +48,6 @@ def reply_bound_s(options):
     return REPLY_BOUND_S * options.time_factor * min(max(load / USUAL_LOAD, 1), MOST_LOAD_FACTOR)
 
 
-def parse_info(text):
-    return dict(line.split(":", 1) for line in text.decode().splitlines() if ":" in line)
-
-
 def memory_of(info):
     """Clients that send or ask for a lot take memory that no eviction can free."""
     return int(info["used_memory"]) - int(info["mem_clients_normal"])

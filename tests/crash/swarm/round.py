@@ -3,6 +3,7 @@
 import contextlib
 import time
 
+from harness.resp import parse_info
 from swarm import invariants
 from swarm.connections import EVERYTHING, Connection, Lane, complete, exchange
 from swarm.contents import settle
@@ -126,7 +127,7 @@ class Round:
     def _observers(self, ceiling):
         return [self.own(invariants.Observer(
                     self.server, (b"INFO", b"memory"),
-                    lambda text: ceiling.check(invariants.parse_info(text)))),
+                    lambda text: ceiling.check(parse_info(text)))),
                 self.own(invariants.Observer(
                     self.server, invariants.PROBE,
                     lambda reply: invariants.check_probe(reply, self.refusals)))]

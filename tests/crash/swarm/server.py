@@ -6,11 +6,11 @@ import socket
 import subprocess
 
 from harness.checks import wait_until
-from harness.resp import ConnectionLost, ReplyError
+from harness.resp import ConnectionLost, ReplyError, parse_info
 from harness.server_process import ServerFailed, ServerProcess
 from swarm.connections import Connection, complete
 from swarm.finding import Finding, short
-from swarm.invariants import parse_info, reply_bound_s
+from swarm.invariants import reply_bound_s
 
 # A start, a stop, a snapshot or a check handles all the data, so it gets more time than a reply.
 LONG_WORK_FACTOR = 6
@@ -131,7 +131,7 @@ class Server:
         """The fields of INFO that help to understand a finding, if the server still answers."""
         try:
             with self.process.connect(timeout_s=2) as client:
-                info = parse_info(client.must("INFO", "everything"))
+                info = client.info("everything")
         except (ConnectionLost, OSError, AssertionError) as error:
             return "no reply (%s)" % error
         return " ".join("%s:%s" % (field, info[field]) for field in FIGURES if field in info)

@@ -168,12 +168,10 @@ class PosixFile final : public File {
   // Where the file system lacks this call, posix_fallocate would write to every block instead.
   Status Allocate(uint64_t offset, uint64_t bytes) override {
     if (!OffsetFits(offset, bytes)) return SystemErrorAt("extend", path_, offset, EFBIG);
-    const int result = Retry([&] {
-      return ::fallocate(fd_.get(), 0, static_cast<off_t>(offset), static_cast<off_t>(bytes));
-    });
-    if (result == 0) return {};
-    if (IsUnsupportedCall(errno)) return File::Allocate(offset, bytes);
-    return SystemErrorAt("extend", path_, offset, errno);
+    const int error = AllocateSpace(fd_.get(), offset, bytes);
+    if (error == 0) return {};
+    if (error == EOPNOTSUPP) return File::Allocate(offset, bytes);
+    return SystemErrorAt("extend", path_, offset, error);
   }
 
  private:

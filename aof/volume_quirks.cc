@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -27,6 +28,22 @@ bool LacksDirectorySync(const std::string& directory) {
 bool IsUnsupportedCall(int error) {
   HF_CHECK(error != 0);
   return error == EINVAL || error == ENOSYS || error == EOPNOTSUPP;
+}
+
+// The file may have had the blocks already, and then it has no gap.
+int AllocateSpace(int descriptor, uint64_t offset, uint64_t bytes) {
+  constexpr off_t kBytesOfABlock = 512;
+  struct stat before = {};
+  struct stat after = {};
+  if (::fstat(descriptor, &before) != 0) return errno;
+  while (::fallocate(descriptor, 0, static_cast<off_t>(offset), static_cast<off_t>(bytes)) != 0) {
+    if (errno != EINTR) return IsUnsupportedCall(errno) ? EOPNOTSUPP : errno;
+  }
+  if (::fstat(descriptor, &after) != 0) return errno;
+  const off_t added = after.st_size - std::max(before.st_size, static_cast<off_t>(offset));
+  const off_t claimed = (after.st_blocks - before.st_blocks) * kBytesOfABlock;
+  const bool has_gap = after.st_blocks * kBytesOfABlock < after.st_size;
+  return added > 0 && claimed < added / 2 && has_gap ? EOPNOTSUPP : 0;
 }
 
 int MeasureVolume(const std::string& path, struct statvfs& volume) {

@@ -21,6 +21,10 @@ inline constexpr uint64_t kUnknownFreeBytes = uint64_t{1} << 60;
 // failed.
 bool IsUnsupportedCall(int error);
 
+// Calls fallocate, and returns 0 or its errno. That is EOPNOTSUPP if the volume lacks the call, or
+// if the call has only changed the size of the file, as it does on OpenZFS.
+int AllocateSpace(int descriptor, uint64_t offset, uint64_t bytes);
+
 // Calls statvfs, and returns 0 or its errno. A volume that lacks the call gets a size of zero.
 int MeasureVolume(const std::string& path, struct statvfs& volume);
 

@@ -83,7 +83,7 @@ add_suite(libraries libraries/run --quick --strict)
 
 mark_long("compat/differential tiered long" compat/events compat/harnesses crash/endurance
           crash/full_disk_swarm crash/large_collections crash/large_restore crash/operator_swarm
-          crash/operator_swarm_checks crash/swarm_checks libraries)
+          crash/operator_swarm_checks crash/quota crash/swarm_checks libraries)
 # Each of these covers one feature, and tools/dev/check runs it when that feature's code changes.
 mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob compat/loading
           compat/log_loads_in_redis compat/migration_guide compat/newer_commands compat/newer_streams

@@ -655,11 +655,15 @@ Error LogFiles::last_error() const {
   return last_error_;
 }
 
-std::string LogFiles::RefusalReason() const {
+std::optional<std::string> LogFiles::OtherError() const {
   const std::lock_guard lock(state_mutex_);
   const bool known = (failing() || room_.exhausted()) && !last_error_.message.empty();
-  return known && last_error_.code != ErrorCode::kNoSpace ? last_error_.message
-                                                          : std::string(kNoSpaceText);
+  if (!known || last_error_.code == ErrorCode::kNoSpace) return std::nullopt;
+  return last_error_.message;
+}
+
+std::string LogFiles::RefusalReason() const {
+  return OtherError().value_or(std::string(kNoSpaceText));
 }
 
 uint64_t LogFiles::FilledAhead() const {

@@ -128,6 +128,9 @@ class LogFiles {
   Error last_error() const;
   // Why a write is refused now.
   std::string RefusalReason() const;
+  // Returns the message of a current failure that is not a lack of space.
+  std::optional<std::string> OtherError() const;
+  bool exhausted() const { return room_.exhausted(); }
   // Zeros ahead of the log in the file in use.
   uint64_t FilledAhead() const;
   // When the oldest byte that no sync covers was about to be written; 0: there is none.

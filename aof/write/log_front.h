@@ -47,6 +47,7 @@ struct LogStats {
   uint64_t errors = 0;
   uint64_t recoveries = 0;    // failures that were repaired
   bool last_write_ok = true;  // aof_last_write_status
+  bool lacks_space = false;   // Writes or preallocations fail, and a lack of space is the reason.
   std::string last_error;
 };
 

@@ -414,6 +414,7 @@ LogStats LogWriter::Stats() const {
   const uint32_t admission = admission_.load(std::memory_order_acquire);
   stats.last_write_ok = (admission & kFailing) == 0 &&
                         ((admission & kScarce) == 0 || files_.PlaceFor(0, false) != Place::kNone);
+  stats.lacks_space = (!stats.last_write_ok || files_.exhausted()) && !files_.OtherError();
   stats.last_error = files_.last_error().message;
   return stats;
 }

@@ -8,37 +8,20 @@
 #include <algorithm>
 #include <cerrno>
 #include <utility>
-#include <vector>
 
 #include "aof/posix_file_system.h"
 #include "aof/volume_quirks.h"
+#include "aof/write/space_claim.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
-#include "holdfast/random.h"
 
 namespace holdfast::aof {
 namespace {
 
 constexpr uint64_t kReserveBlockBytes = 4096;
 constexpr uint64_t kStatBlockBytes = 512;
+constexpr uint64_t kMostWrittenBytes = uint64_t{16} << 20;
 constexpr int64_t kLongestWaitForRoomNs = 2'000'000'000;
-
-// ZFS cannot preallocate, and it stores zeros without using space.
-void WriteIncompressibleBytes(int descriptor, uint64_t from, uint64_t end) {
-  constexpr uint64_t kMostBytes = uint64_t{16} << 20;
-  constexpr size_t kWords = 8192;
-  HF_CHECK(descriptor >= 0 && from < end);
-  SeededRandom random(from);
-  std::vector<uint64_t> words(kWords);
-  end = std::min(end, from + kMostBytes);
-  while (from < end) {
-    for (uint64_t& word : words) word = random.Next();
-    const size_t size = std::min<uint64_t>(end - from, kWords * sizeof(uint64_t));
-    const ssize_t written = ::pwrite(descriptor, words.data(), size, static_cast<off_t>(from));
-    if (written <= 0) return;
-    from += static_cast<uint64_t>(written);
-  }
-}
 
 }  // namespace
 
@@ -155,6 +138,8 @@ void ReserveFile::Shrink(uint64_t bytes) {
     bytes_.store(bytes);
   } else if (errno == ENOENT) {
     bytes_.store(0);
+  } else if (errno == EDQUOT && ::unlink(path_.c_str()) == 0) {
+    bytes_.store(0);  // btrfs cannot truncate a file under a quota that is used up.
   }
 }
 
@@ -166,10 +151,8 @@ void ReserveFile::Grow(uint64_t bytes) {
   if (descriptor < 0) return;
   // The size is read again, because an operator may have deleted the file.
   const off_t size = ::lseek(descriptor, 0, SEEK_END);
-  if (size >= 0 && std::cmp_less(size, bytes) &&
-      ::fallocate(descriptor, 0, size, static_cast<off_t>(bytes) - size) != 0 &&
-      IsUnsupportedCall(errno))
-    WriteIncompressibleBytes(descriptor, static_cast<uint64_t>(size), bytes);
+  if (size >= 0 && std::cmp_less(size, bytes))
+    ClaimSpace(descriptor, static_cast<uint64_t>(size), bytes, kMostWrittenBytes);
   bytes_.store(static_cast<uint64_t>(std::max<off_t>(::lseek(descriptor, 0, SEEK_END), 0)));
   ::close(descriptor);
 }

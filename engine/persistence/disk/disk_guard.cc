@@ -33,8 +33,9 @@ void DiskGuard::Follow() {
   const bool stops = directory_.has_tier() && scheduler_.SnapshotsFail() &&
                      core_.config().Bool("stop-writes-on-bgsave-error") &&
                      !core_.config().SavePoints().empty();
-  verdict.Set(WriteVerdict::kSnapshotsFail, stops && !scheduler_.DiskWasFull());
-  verdict.Set(WriteVerdict::kSnapshotsLackRoom, stops && scheduler_.DiskWasFull());
+  const bool was_full = scheduler_.DiskWasFull();
+  verdict.Set(WriteVerdict::kSnapshotsFail, stops && !was_full);
+  verdict.Set(WriteVerdict::kSnapshotsLackRoom, stops && was_full);
   limit_.Follow();
 }
 

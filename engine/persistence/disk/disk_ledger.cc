@@ -57,7 +57,7 @@ uint64_t MaxDiskOf(const DiskLedger::Inputs& inputs) {
 }
 
 DiskLedger::Inputs WithEffectivePolicy(DiskLedger::Inputs inputs) {
-  if (inputs.is_syncing && inputs.usage.IsTight() &&
+  if ((inputs.is_syncing || inputs.usage.doubts_quota) && inputs.usage.IsTight() &&
       LimitOfVolume(inputs.usage) < MaxDiskOf(inputs))
     inputs.drops = false;
   inputs.evicts_in_steps = inputs.evicts_in_steps && inputs.drops;

@@ -14,6 +14,7 @@
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/disk/disk_reclaim.h"
+#include "engine/persistence/disk/lack_of_space.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 
@@ -248,7 +249,8 @@ void DiskLimit::NoteSnapshot() {
 }
 
 void DiskLimit::Look() {
-  const bool limited = Ledger().HasLimit();
+  const bool limited =
+      Ledger().HasLimit() || WritesOrPreallocationsLackSpace(core_, directory_, scheduler_);
   const int64_t now_ns = core_.clock().MonotonicNs();
   if (!looked_ns_ || now_ns - *looked_ns_ >= (limited ? kLimitedLookNs : kUnlimitedLookNs) ||
       (Limit() != 0 && tier_ == nullptr) || meter_->FreeSpaceHasChanged() ||
@@ -302,6 +304,12 @@ void DiskLimit::Announce() {
       std::exchange(announced_full_volume_, refuses) != refuses) {
     report(refuses, fmt::format("The disk has {} bytes free, beside a reserve of {} bytes",
                                 usage.free, usage.reserve));
+  }
+  if (!std::exchange(announced_quota_, usage.quota != 0) && usage.quota != 0) {
+    core_.Report(LogLevel::kWarning,
+                 fmt::format("A quota leaves the store about {} bytes, so that counts as the size "
+                             "of its volume",
+                             usage.quota));
   }
   if (!std::exchange(announced_lack_of_inodes_, usage.lacks_inodes) && usage.lacks_inodes) {
     core_.Report(LogLevel::kWarning,

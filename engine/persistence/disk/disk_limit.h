@@ -118,10 +118,11 @@ class DiskLimit {
   std::atomic<bool> refuses_{false};
   std::atomic<bool> volume_refuses_{false};
   std::atomic<int> suspensions_{0};
-  bool announced_refusal_ = false;  // belongs to Look, like the next five
+  bool announced_refusal_ = false;  // belongs to Look, like the next six
   bool is_watched_ = false;         // The watcher measures the disk after writes.
   bool announced_full_volume_ = false;
   bool announced_lack_of_inodes_ = false;
+  bool announced_quota_ = false;
   std::optional<uint64_t> announced_limit_;
   std::optional<int64_t> looked_ns_;
   // Only the watcher's thread uses these three.

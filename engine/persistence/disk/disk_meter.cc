@@ -17,7 +17,9 @@
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/disk/disk_ledger.h"
+#include "engine/persistence/disk/lack_of_space.h"
 #include "engine/persistence/save/save_scheduler.h"
+#include "engine/process_host.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
@@ -172,17 +174,43 @@ void DiskMeter::MeasureVolume(DiskUsage& usage) const {
   const std::optional<aof::VolumeFacts> volume = aof::VolumeOf(directory_.LogDirectory());
   if (!volume) return;
   usage.free = std::min(volume->free_bytes, DiskUsage::kUnlimited);
+  usage.quota = 0;
+  usage.doubts_quota = false;
   usage.reserve = directory_.reserve().bytes();
   usage.lacks_inodes = volume->lacks_inodes;
   const std::optional<aof::VolumeFacts> tier = aof::VolumeOf(directory_.TierDirectory());
-  if (!tier || tier->device == volume->device) return;
-  usage.free_for_tier = std::min(tier->free_bytes, DiskUsage::kUnlimited);
-  usage.copied = usage.tier + usage.pending;
+  if (tier && tier->device != volume->device) {
+    usage.free_for_tier = std::min(tier->free_bytes, DiskUsage::kUnlimited);
+    usage.copied = usage.tier + usage.pending;
+  }
+  quota_.Apply(usage);
+}
+
+void DiskMeter::ProbeQuota(DiskUsage& usage) {
+  constexpr uint64_t kPartOfMemory = 32;
+  MeasureVolume(usage);  // The size of the history is known only now.
+  const QuotaEstimate::Situation situation{
+      .max_disk = static_cast<uint64_t>(core_.config().Integer("max-disk")),
+      .writes_fail = WritesOrPreallocationsLackSpace(core_, directory_, scheduler_),
+      .lacks_volume = DiskLedger({.usage = usage}).LacksVolume(),
+      .has_job = lends(),
+      .now = std::chrono::steady_clock::now()};
+  std::optional<aof::ProbeLimits> probe = quota_.NextProbe(usage, situation);
+  if (!probe) return;
+  probe->memory_bytes = ProcessHost::MemoryAtHand() / kPartOfMemory;
+  // A write that finds no room because of the probe should wait. DiskLimit::Follow ends that.
+  if (!situation.writes_fail && !situation.lacks_volume && directory_.has_tier()) {
+    directory_.reserve().ExpectRoomFor(probe->bytes);
+    core_.write_verdict().Set(WriteVerdict::kExpectsRoom, true);
+  }
+  quota_.NoteProbe(usage, aof::ProbeSpace(directory_.LogDirectory(), *probe));
+  MeasureVolume(usage);
 }
 
 ReserveLoan DiskMeter::CurrentLoan(const DiskUsage& usage) const {
   if (!lends()) return ReserveLoan::kNone;
-  if (most_urgent_.load() == Borrower::kRepair) return ReserveLoan::kRepair;
+  // Under a quota, a single write cannot tell that it has to borrow.
+  if (most_urgent_.load() == Borrower::kRepair || usage.quota != 0) return ReserveLoan::kRepair;
   return directory_.has_tier() && SharesVolumeWithTier(usage) ? ReserveLoan::kOnDemand
                                                               : ReserveLoan::kSnapshot;
 }
@@ -216,6 +244,7 @@ void DiskMeter::Measure() {
   usage.free_before_loan = free_before_loan_.load();
   usage.kept_from_step = kept_from_step_.load();
   if (!core_.loading() && directory_.reserve().is_open()) {
+    ProbeQuota(usage);
     const ReservePlan plan{usage};
     const ReserveLoan loan = CurrentLoan(usage);
     const bool tier_borrows = loan != ReserveLoan::kNone && SharesVolumeWithTier(usage);
@@ -244,7 +273,8 @@ bool DiskMeter::FreeSpaceHasChanged() const {
   MeasureVolume(now);
   if (now.lacks_inodes != before.lacks_inodes) return true;
   const auto [less, more] = std::minmax(before.free, now.free);
-  return (now.IsTight() || before.IsTight()) && more - less > more / kNoticedPart;
+  if (now.IsTight() || before.IsTight()) return more - less > more / kNoticedPart;
+  return ExcessOver(before.free, now.free) > QuotaEstimate::NoticedGrowth(before);
 }
 
 bool DiskMeter::HasBorrower() const {
@@ -258,6 +288,7 @@ bool DiskMeter::AnotherProgramTakesFreedSpace() {
   constexpr std::chrono::milliseconds kProbeTime{250};
   constexpr std::chrono::seconds kProbePause{5};
   const DiskUsage before = usage();
+  if (before.quota != 0) return false;  // The free space is only an estimate then.
   const bool is_full = before.free < kProbeBytes / 2;
   if (!is_full && !loan_was_taken_) return false;
   if (std::chrono::steady_clock::now() < next_probe_.load()) return true;

@@ -14,6 +14,7 @@
 #include "engine/persistence/disk/disk_usage.h"
 #include "engine/persistence/disk/file_counter.h"
 #include "engine/persistence/disk/history_retention.h"
+#include "engine/persistence/disk/quota_estimate.h"
 #include "engine/persistence/disk/reserve_plan.h"
 #include "engine/support/mutex.h"
 
@@ -37,8 +38,8 @@ class DiskMeter {
   void Measure() HF_EXCLUDES(measuring_mutex_, mutex_);
   // Returns the last measurement. It may be called under any lock.
   DiskUsage usage() const HF_EXCLUDES(mutex_);
-  // Whether the free space alone has made the volume tight, or has changed much while it is. This
-  // is much cheaper than Measure.
+  // Whether the free space alone has made the volume tight, or has changed much while it is, or
+  // suggests that the store has grown towards a quota. This is much cheaper than Measure.
   bool FreeSpaceHasChanged() const;
   // A store that has no log, no `save` rules and no checkpoint frees nothing by a snapshot.
   bool SnapshotsHelp(const DiskUsage& usage) const;
@@ -68,6 +69,7 @@ class DiskMeter {
       HF_REQUIRES(measuring_mutex_);
   DiskUsage EstimateFiles(uint64_t admitted) const HF_EXCLUDES(mutex_);
   void MeasureVolume(DiskUsage& usage) const;
+  void ProbeQuota(DiskUsage& usage) HF_REQUIRES(measuring_mutex_);
   ReserveLoan CurrentLoan(const DiskUsage& usage) const;
   bool AnotherProgramTakesFreedSpace() HF_REQUIRES(loan_mutex_);
 
@@ -75,6 +77,7 @@ class DiskMeter {
   const DataDirectory& directory_;
   const SaveScheduler& scheduler_;
   HistoryRetention history_;
+  QuotaEstimate quota_;
   std::atomic<bool> lends_{false};
   std::atomic<bool> probes_{false};
   std::atomic<Borrower> most_urgent_{Borrower::kCompaction};

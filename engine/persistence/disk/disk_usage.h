@@ -42,7 +42,10 @@ struct DiskUsage {
   uint64_t frames = 0;         // This was LogStats::frames. A node has applied so many entries.
 
   uint64_t free = kUnlimited;  // This is the free space on the volume of the log.
+  uint64_t quota = 0;          // If it is not 0, `free` is what this quota leaves instead.
   uint64_t reserve = 0;        // This is the size of the reserve file.
+  bool doubts_quota = false;   // A second probe has yet to confirm `quota`.
+  bool hides_quota = false;    // Only a failed write would show a quota.
   bool lacks_inodes = false;   // No further file can be created there.
   bool saving = false;         // A save has asked for a loan of the reserve.
   // These were Occupied and `free` when the current loan of the reserve began.

@@ -13,6 +13,7 @@
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/disk/disk_ledger.h"
+#include "engine/persistence/disk/lack_of_space.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
@@ -94,24 +95,15 @@ void HistoryRetention::PrepareSave(bool by_client) {
   }
 }
 
-// A quota does not show in the free space.
-bool HistoryRetention::WritesLackSpace() const {
-  const aof::LogFront* log = core_.log().active();
-  ColdTier* tier = directory_.tier();
-  return scheduler_.DiskWasFull() ||
-         (tier != nullptr && tier->Failing() && tier->WriteError().code == ErrorCode::kNoSpace) ||
-         (log != nullptr && !log->Stats().last_write_ok &&
-          log->RefusalReason().ends_with("No space left on device"));
-}
-
 bool HistoryRetention::IsTrimDue() const {
   const UnixMs end_ms = oldest_end_ms_.load();
   if (end_ms == 0 || core_.loading()) return false;
-  return core_.clock().NowMs() - end_ms >= KeepMs() || WritesLackSpace();
+  return core_.clock().NowMs() - end_ms >= KeepMs() ||
+         WritesLackSpace(core_, directory_, scheduler_);
 }
 
 uint64_t HistoryRetention::Allowance(DiskUsage usage, bool has_history) const {
-  if (WritesLackSpace()) return 0;
+  if (WritesLackSpace(core_, directory_, scheduler_)) return 0;
   // The meter does not know the free space of a file system that the program implements.
   if (has_history && usage.free == DiskUsage::kUnlimited) {
     const Result<uint64_t> free = core_.file_system().FreeBytes(directory_.LogDirectory());
@@ -267,7 +259,8 @@ std::optional<HistoryStep> HistoryRetention::NextStep(std::span<const MeasuredPe
 bool HistoryRetention::Trim(const aof::Manifest& manifest,
                             std::span<const uint64_t> checkpoint_bytes, DiskUsage& usage) {
   if (!manifest.hash_key) return false;
-  const bool has_room = usage.free >= kSlowRemovalBytes && !core_.loading() && !WritesLackSpace();
+  const bool has_room = usage.free >= kSlowRemovalBytes && !core_.loading() &&
+                        !WritesLackSpace(core_, directory_, scheduler_);
   if (!has_room && remover_.Wait()) return true;
   const MutexLock lock(mutex_);
   previous_facts_ = std::exchange(facts_, {});

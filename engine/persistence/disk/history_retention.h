@@ -62,7 +62,6 @@ class HistoryRetention {
 
   LogCatalog* Catalog() const;
   int64_t KeepMs() const;
-  bool WritesLackSpace() const;
   uint64_t Allowance(DiskUsage usage, bool has_history) const;
   Result<FileFacts> ReadFacts(const aof::LogFileEntry& file) const;
   FileFacts FactsOf(const aof::LogFileEntry& file) HF_REQUIRES(mutex_);

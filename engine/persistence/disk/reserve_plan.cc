@@ -23,6 +23,17 @@ uint64_t ReservePlan::ForDeletions() const {
   return std::min(kVolumeMegabyte + usage.tier / kPartOfTier, 16 * kVolumeMegabyte);
 }
 
+// Where a quota gives no warning, the reserve has to be written, so it does not follow the data
+// down.
+uint64_t ReservePlan::OnLargeVolume() const {
+  constexpr uint64_t kPartOfFiles = 32;
+  constexpr uint64_t kMostForQuota = 256 * kVolumeMegabyte;
+  if (usage.total < 4 * kLeastBytes) return 0;
+  const uint64_t for_quota =
+      usage.hides_quota ? std::min(std::max(Needed(), usage.reserve), kMostForQuota) : 0;
+  return std::max({usage.total / kPartOfFiles, kLeastBytes, for_quota});
+}
+
 uint64_t ReservePlan::Slack() const {
   constexpr uint64_t kPartOfTier = 64;
   return std::min(2 * kVolumeMegabyte + usage.tier / kPartOfTier, 256 * kVolumeMegabyte);
@@ -58,20 +69,16 @@ uint64_t ReservePlan::KeptFromStep(uint64_t bytes) const {
 
 bool ReservePlan::LoanWasTaken() const {
   constexpr uint64_t kToleranceBytes = kVolumeMegabyte / 4;
+  if (usage.quota != 0) return false;
   return usage.occupied_before_loan != 0 && usage.Occupied() + 2 * usage.free + kToleranceBytes <
                                                 usage.occupied_before_loan + usage.free_before_loan;
 }
 
 uint64_t ReservePlan::ReserveTarget(ReserveLoan loan) const {
-  constexpr uint64_t kPartOnLargeVolume = 32;
-  constexpr uint64_t kLeastOnLargeVolume = 4 * kVolumeMegabyte;
   constexpr uint64_t kPartOfTolerance = 16;
   constexpr uint64_t kPartOfSlackOnDemand = 4;  // Only the next log file and the hot list need it.
-  uint64_t wanted = Needed();
-  if (!usage.IsTight()) {
-    wanted = usage.total / kPartOnLargeVolume;
-    if (wanted < kLeastOnLargeVolume) return 0;
-  }
+  const uint64_t wanted = usage.IsTight() ? Needed() : OnLargeVolume();
+  if (wanted == 0) return 0;
   const uint64_t both = usage.free + usage.reserve;
   if (loan != ReserveLoan::kNone) {
     uint64_t lent = Slack() / kPartOfSlackOnDemand;

@@ -20,12 +20,18 @@ enum class ReserveLoan : uint8_t {
 };
 
 struct ReservePlan {
+  // A store of at least four times this size holds this much on any volume, because another
+  // program can use up a quota without warning.
+  static constexpr uint64_t kLeastBytes = uint64_t{4} << 20;
+
   DiskUsage usage = {};
 
   uint64_t ForSnapshot() const { return usage.pending + usage.copied; }
   uint64_t ForCompaction() const;
   uint64_t ForDeletions() const;
   uint64_t Needed() const { return ForSnapshot() + ForCompaction() + ForDeletions(); }
+  // The store holds only this much while its volume is not tight.
+  uint64_t OnLargeVolume() const;
   // This much stays free while writes are accepted, for the log to grow and for evictions.
   uint64_t Slack() const;
 
@@ -39,7 +45,8 @@ struct ReservePlan {
   // to leave this much. If another program takes the free space meanwhile, the step fails instead
   // of turning the reserve into files whose space that program gets later.
   uint64_t KeptFromStep(uint64_t bytes) const;
-  // The store has lost more space since the loan began than is free now.
+  // The store has lost more space since the loan began than is free now. The estimate of a quota
+  // cannot show that.
   bool LoanWasTaken() const;
 };
 

@@ -20,10 +20,12 @@ ReservePlan PlanWith(uint64_t tier_mb, uint64_t pending_mb, uint64_t free_mb) {
   return plan;
 }
 
-TEST(ReservePlan, ASmallStoreOnALargeVolumeClaimsNothing) {
-  const ReservePlan volume = PlanWith(100, 50, 20'000);
+TEST(ReservePlan, ASmallStoreOnALargeVolumeClaimsLittleOrNothing) {
+  const ReservePlan volume = PlanWith(10, 5, 20'000);
   EXPECT_FALSE(volume.usage.IsTight());
   EXPECT_EQ(volume.ReserveTarget(ReserveLoan::kNone), 0u);
+  EXPECT_EQ(PlanWith(100, 50, 20'000).ReserveTarget(ReserveLoan::kNone),
+            ReservePlan::kLeastBytes + ReservePlan::kLeastBytes / 16);
   // A larger one claims a thirty-second of its size, and a sixteenth of that to grow into.
   EXPECT_EQ(PlanWith(5120, 50, 20'000).ReserveTarget(ReserveLoan::kNone), 170 * kPlanMb);
 }

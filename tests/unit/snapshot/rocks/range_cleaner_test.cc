@@ -373,6 +373,7 @@ TEST_F(RandomRangesTest, NoRowIsLostOrComesBackAndTheJobsStaySmall) {
   UseCompactions(/*automatic=*/false);
   MergeAll();
   ExpectModel();
+  EXPECT_EQ(tier_->Layout().unmerged_bytes, 0U);
   const auto is_live = [](const auto& row) { return !row.second.empty(); };
   EXPECT_EQ(tier_->Layout().bottom_rows,
             static_cast<uint64_t>(std::ranges::count_if(model_, is_live)));

@@ -33,6 +33,7 @@ bool IsUnsupportedCall(int error) {
 // The file may have had the blocks already, and then it has no gap.
 int AllocateSpace(int descriptor, uint64_t offset, uint64_t bytes) {
   constexpr off_t kBytesOfABlock = 512;
+  HF_CHECK(descriptor >= 0);
   struct stat before = {};
   struct stat after = {};
   if (::fstat(descriptor, &before) != 0) return errno;

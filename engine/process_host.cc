@@ -17,6 +17,7 @@
 #include "engine/core/group_memory_limit.h"
 #include "engine/store.h"
 #include "engine/support/digest.h"
+#include "engine/support/machine_memory.h"
 #include "engine/tier/cold_tier.h"
 
 // jemalloc's control interface, if the program is linked with it.
@@ -48,11 +49,6 @@ uint64_t ResidentBytes() {
   return pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
-uint64_t PhysicalBytes() {
-  return static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) *
-         static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-}
-
 std::string Executable() {
   std::array<char, 4096> path;
   const ssize_t length = readlink("/proc/self/exe", path.data(), path.size());
@@ -82,7 +78,7 @@ commands::ProcessFigures ProcessHost::Process() {
           .system = System(),
           .compiler = fmt::format("{}.{}.{}", __GNUC__, __GNUC_MINOR__, __GNUC_PATCHLEVEL__),
           .resident_bytes = ResidentBytes(),
-          .machine_bytes = PhysicalBytes(),
+          .machine_bytes = MachineMemoryBytes(),
           .user_seconds = Seconds(self.ru_utime),
           .system_seconds = Seconds(self.ru_stime),
           .child_user_seconds = Seconds(children.ru_utime),
@@ -131,7 +127,7 @@ commands::StoreMemory ProcessHost::Memory() {
   return memory;
 }
 
-uint64_t ProcessHost::MemoryAtHand() { return std::min(PhysicalBytes(), GroupMemoryLimit()); }
+uint64_t ProcessHost::MemoryAtHand() { return std::min(MachineMemoryBytes(), GroupMemoryLimit()); }
 
 std::string ProcessHost::AllocatorReport() {
   std::string report;

@@ -30,6 +30,7 @@ uint64_t LargestFileBytes() {
 
 // This and the next two functions return 0 or an errno.
 int Preallocate(int descriptor, uint64_t from, uint64_t end) {
+  HF_CHECK(from < end);
   const int error = AllocateSpace(descriptor, from, end - from);
   if (error == EOPNOTSUPP && ::ftruncate(descriptor, static_cast<off_t>(from)) != 0) return errno;
   return error;
@@ -82,6 +83,7 @@ ProbeResult ClaimUntilQuota(int descriptor, uint64_t end, uint64_t most_written_
   ProbeResult result;
   for (uint64_t step = end; step >= kLeastStepBytes && result.granted_bytes < end;) {
     const uint64_t next = std::min(result.granted_bytes + step, end);
+    HF_CHECK(next > result.granted_bytes);
     const int error =
         (result.was_written ? WriteAndFlush : Preallocate)(descriptor, result.granted_bytes, next);
     if (error == 0) {

@@ -1,10 +1,10 @@
 #include "server/process/container_check.h"
 
 #include <fmt/core.h>
-#include <unistd.h>
 
 #include "engine/core/group_memory_limit.h"
 #include "engine/core/resident_size.h"
+#include "engine/support/machine_memory.h"
 
 namespace holdfast::server {
 namespace {
@@ -12,11 +12,6 @@ namespace {
 uint64_t MebibytesRoundedUp(uint64_t bytes) { return (bytes + (1 << 20) - 1) >> 20; }
 
 }  // namespace
-
-uint64_t MachineMemoryBytes() {
-  return static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-         static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-}
 
 std::optional<std::string> ContainerWarning(int64_t maxmemory, uint64_t cgroup_bytes,
                                             uint64_t machine_bytes) {

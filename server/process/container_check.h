@@ -10,8 +10,6 @@
 
 namespace holdfast::server {
 
-uint64_t MachineMemoryBytes();
-
 // Returns a warning that names the value to use, if the server could outgrow the cgroup's limit.
 // `maxmemory` is the parameter's value, which is negative for a percentage. A limit that is not
 // below the machine's memory counts as none.

@@ -15,6 +15,7 @@
 #include "engine/core/group_memory_limit.h"
 #include "engine/core/resident_size.h"
 #include "engine/persistence/directory/data_directory.h"
+#include "engine/support/machine_memory.h"
 #include "holdfast/check.h"
 #include "server/process/container_check.h"
 #include "server/process/data_owner.h"

@@ -12,6 +12,7 @@
 #include "aof/write/reserve_file.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
+#include "engine/core/group_memory_limit.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/keyspace/shard_size.h"
 #include "engine/persistence/directory/data_directory.h"
@@ -19,7 +20,7 @@
 #include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/disk/lack_of_space.h"
 #include "engine/persistence/save/save_scheduler.h"
-#include "engine/process_host.h"
+#include "engine/support/machine_memory.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
@@ -197,7 +198,7 @@ void DiskMeter::ProbeQuota(DiskUsage& usage) {
       .now = std::chrono::steady_clock::now()};
   std::optional<aof::ProbeLimits> probe = quota_.NextProbe(usage, situation);
   if (!probe) return;
-  probe->memory_bytes = ProcessHost::MemoryAtHand() / kPartOfMemory;
+  probe->memory_bytes = std::min(MachineMemoryBytes(), GroupMemoryLimit()) / kPartOfMemory;
   // A write that finds no room because of the probe should wait. DiskLimit::Follow ends that.
   if (!situation.writes_fail && !situation.lacks_volume && directory_.has_tier()) {
     directory_.reserve().ExpectRoomFor(probe->bytes);

@@ -30,7 +30,7 @@ bool IsUnsupportedCall(int error) {
   return error == EINVAL || error == ENOSYS || error == EOPNOTSUPP;
 }
 
-// The file may have had the blocks already, and then it has no gap.
+// A call that adds no blocks is still right if the file already has blocks for its whole size.
 int AllocateSpace(int descriptor, uint64_t offset, uint64_t bytes) {
   constexpr off_t kBytesOfABlock = 512;
   HF_CHECK(descriptor >= 0);

@@ -1,4 +1,4 @@
-// Tells whether writes have failed for lack of space. A quota shows only in this way.
+// Tells whether writes have failed for lack of space. That can happen although `df` shows room.
 //
 // Any thread that holds no lock may call it, and it does not fail.
 #pragma once
@@ -11,8 +11,8 @@ class SaveScheduler;
 
 // Returns whether the last write of the log, of the cold tier or of a snapshot found no space.
 bool WritesLackSpace(Core& core, const DataDirectory& directory, const SaveScheduler& scheduler);
-// A log that cannot grow refuses only the writes that exceed its preallocated rest, so slow writers
-// with long values show only in this way.
+// Also returns true if the log cannot preallocate more space. The log then still accepts short
+// writes, so its status is good although it refuses long ones.
 bool WritesOrPreallocationsLackSpace(Core& core, const DataDirectory& directory,
                                      const SaveScheduler& scheduler);
 

@@ -159,7 +159,6 @@ void PageTree::Unshare(Child& child) {
   auto* node = static_cast<Node*>(child.below);
   if (!node->Shared()) [[likely]]
     return;
-  PrefetchChildren(*node);
   Node* copy = NewNode(node->level, node->capacity);
   copy->count = node->count;
   for (size_t i = 0; i < node->count; ++i) {

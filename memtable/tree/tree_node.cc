@@ -84,13 +84,6 @@ size_t AllocatedBytesOf(const TreeNode& node) {
 
 void FreeTreeNode(TreeNode* node) { Free(node, NodeBytes(node->capacity)); }
 
-void PrefetchChildren(const TreeNode& node) {
-  for (const TreeChild& child : node.all()) {
-    const void* below = child.cold() ? BlockOfChild(child, node.level) : child.below;
-    if (below != nullptr) __builtin_prefetch(below);
-  }
-}
-
 void ShareChild(const TreeChild& child, uint8_t height) {
   if (CountedBlock* block = BlockOfChild(child, height)) {
     block->references.fetch_add(1, std::memory_order_relaxed);
@@ -105,7 +98,6 @@ void ReleaseChild(const TreeChild& child, uint8_t height) {
   const uint32_t before = node->references.fetch_sub(1, std::memory_order_acq_rel);
   HF_CHECK(before > 0);
   if (before > 1) return;
-  PrefetchChildren(*node);
   for (const TreeChild& below : node->all()) ReleaseChild(below, node->level);
   FreeTreeNode(node);
 }

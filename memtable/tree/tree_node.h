@@ -122,8 +122,6 @@ TreeNode* NewTreeNode(uint8_t level, size_t children);
 size_t AllocatedBytesOf(const TreeNode& node);
 // Frees a node whose children have moved elsewhere.
 void FreeTreeNode(TreeNode* node);
-// Call it before a loop that visits what the children point to, so that its cache misses overlap.
-void PrefetchChildren(const TreeNode& node);
 void ShareChild(const TreeChild& child, uint8_t height);
 void ReleaseChild(const TreeChild& child, uint8_t height);
 

@@ -22,9 +22,6 @@ void AddUnstored(const TreeChild& child, uint8_t height, uint64_t most, uint64_t
   }
   const auto& node = *static_cast<const TreeNode*>(child.below);
   bytes += sizeof(TreeChild) * node.capacity;
-  for (const TreeChild& below : node.all()) {
-    if (!below.cold()) __builtin_prefetch(below.below);
-  }
   for (const TreeChild& below : node.all()) AddUnstored(below, node.level, most, bytes);
 }
 

@@ -33,7 +33,6 @@ bool PieceWriter::AddPart(const memtable::TreeHold& hold, const TreeChild& child
     bytes = static_cast<const CountedBlock*>(child.below)->view();
   } else {
     auto& node = *static_cast<memtable::TreeNode*>(child.below);
-    memtable::PrefetchChildren(node);
     for (const TreeChild& below : node.all()) {
       if (!AddPart(hold, below, node.level)) return false;
     }

@@ -29,10 +29,15 @@ void Scrubber::Attach() {
 Status Scrubber::Start() {
   HF_CHECK(scrub_ != nullptr);
   static constexpr std::chrono::seconds kPause{1};
-  const auto step = [this] {
+  const auto is_ahead = [this] {
+    const MutexLock lock(reading_);
+    return scrub_->is_ahead();
+  };
+  const auto step = [this, is_ahead] {
     const uint64_t bytes_before = bytes();
+    const bool was_ahead = is_ahead();
     Step();
-    const bool rests = bytes() == bytes_before && core_.idle_detector().is_idle();
+    const bool rests = !was_ahead && bytes() == bytes_before && core_.idle_detector().is_idle();
     return rests ? IdleDetector::kIdlePause : kPause;
   };
   const auto save_order = [this] {

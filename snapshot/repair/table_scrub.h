@@ -57,6 +57,8 @@ class TableScrub {
   // Returns what was found in those tables since the last call.
   std::vector<CheckpointDamage> TakeCheckpointDamage();
 
+  // Whether an earlier step has read more than the steps since then were allowed to.
+  bool is_ahead() const { return debt_bytes_ > 0; }
   uint64_t bytes() const { return bytes_.load(); }
   // A pass is complete when all tables that existed at its beginning have been read or removed.
   uint64_t passes() const { return passes_.load(); }

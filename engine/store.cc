@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <fstream>
 
+#include "aof/write/log_front.h"
 #include "engine/acl/default_password.h"
 #include "engine/acl/user_file.h"
 #include "engine/commands/shared/info_view.h"
@@ -508,7 +509,12 @@ void Store::FollowAdmission() {
   admission.misses().Configure(applies, keys, now_ms);
   if (!applies) return;
   admission.threshold().NoteKeys(keys);
+  const aof::LogFront* log = core_.log().active();
+  const bool replies_are_late =
+      log != nullptr && log->Stats().unsynced_ns > kRecentWaitMs * 1'000'000 &&
+      core_.config().Enum<config::AppendFsync>("appendfsync") == config::AppendFsync::kAlways;
   if (core_.clients().PausedAt(now_ms) != commands::PauseMode::kNone || !core_.log().AdmitsAll() ||
+      replies_are_late ||
       execution_->memory_stall().HasWaitedSince((now_ms - kRecentWaitMs) * 1'000'000) ||
       persistence_->disk_guard().limit().Ledger().ForWriters().admission == DiskAdmission::kHeld)
     admission.misses().NoteStall(now_ms);

@@ -42,7 +42,7 @@ class Segment {
   // payload. Moves end() only when everything was written.
   Status WriteFrame(const FrameHeader& header, std::span<std::string_view> parts);
   Status Sync() { return file_->Sync(); }
-  // Adds about `piece` more zeros and syncs them. False: FilledAhead() is `wanted` or more
+  // Adds about `piece` more zeros, and may sync them. False: FilledAhead() is `wanted` or more
   // already. `sync_failed` tells a failed sync (frames may be lost too) from a full disk.
   Result<bool> FillAhead(uint64_t wanted, uint64_t piece, FillMethod method, bool& sync_failed);
   // Cuts the file to `size` (frames behind it and zeros go) and syncs it. Nothing can be written

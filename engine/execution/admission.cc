@@ -100,6 +100,9 @@ bool MustWaitForDisk(ThreadState& thread, Session& session, const PreparedComman
   WriteVerdict& verdict = thread.core.write_verdict();
   const bool waits = !verdict.TryAdmit(BytesToLog(session, command), adds_data, now_ms - since_ms);
   if (waits) session.disk_wait_since_ms = since_ms;
+  // The command may add to a new value. Shorter waits do not count, as a busy cache has many.
+  if (waits && now_ms - since_ms >= eviction::MissHistory::kBuildMs / 2)
+    thread.keyspace.admission().misses().NoteStall(now_ms);
   if (!waits) verdict.ChargeDirtied(thread.core.keyspace().dirtied_bytes().Take(), adds_data);
   return waits;
 }

@@ -26,8 +26,8 @@ class MemoryStall {
   }
 
   bool HasWaitedSince(int64_t then_ns) const {
-    return active_.load(std::memory_order_relaxed) &&
-           last_wait_ns_.load(std::memory_order_relaxed) >= then_ns;
+    const int64_t last_ns = last_wait_ns_.load(std::memory_order_relaxed);
+    return last_ns != 0 && last_ns >= then_ns;
   }
 
   // Lets small writes pass during a stall, until they have taken `allowance` bytes together.

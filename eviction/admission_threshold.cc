@@ -34,6 +34,8 @@ void AdmissionThreshold::NoteDisk(uint64_t tier_bytes, std::optional<uint64_t> f
 // The live data of a full cache falls a little below its bound after each deletion of keys.
 void AdmissionThreshold::Update() {
   constexpr double kShareThatIsFull = 15.0 / 16;
+  // If nearly all values have one size, a few larger ones lift the mean just above it.
+  constexpr double kShareOfMean = 7.0 / 8;
   // Smaller values cost little to write, and are often locks or counters.
   constexpr uint64_t kSmallestRejectedBytes = 256;
   uint64_t least = kAdmitsAll;
@@ -41,8 +43,10 @@ void AdmissionThreshold::Update() {
     const double growth = static_cast<double>(keys_) / static_cast<double>(sample_.keys);
     const double live_bytes = std::min(growth * static_cast<double>(sample_.live_bytes),
                                        static_cast<double>(tier_bytes_));
-    if (live_bytes >= kShareThatIsFull * static_cast<double>(*full_bytes_))
-      least = std::max(static_cast<uint64_t>(sample_.mean_value_bytes), kSmallestRejectedBytes);
+    if (live_bytes >= kShareThatIsFull * static_cast<double>(*full_bytes_)) {
+      least = std::max(static_cast<uint64_t>(kShareOfMean * sample_.mean_value_bytes),
+                       kSmallestRejectedBytes);
+    }
   }
   least_bytes_.store(least, std::memory_order_relaxed);
 }

@@ -1,6 +1,6 @@
 // Says from which size on a cache may reject a new value instead of writing it to the disk. That is
-// the mean size of its values, for as long as its live data fills the disk. Garbage does not count,
-// so a cache whose keys expire or are deleted admits everything again.
+// a little less than the mean size of its values, for as long as its live data fills the disk.
+// Garbage does not count, so a cache whose keys expire or are deleted admits everything again.
 //
 // Any thread may call this class, and may hold any lock. No call can fail.
 #pragma once

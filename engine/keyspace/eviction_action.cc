@@ -27,6 +27,8 @@ bool RejectAction::Evict(KeyAccess& access, const KeyHandle& key, memtable::Entr
   if (Pinned(access, key)) return false;
   ++key.shard->counters.rejected;
   key.shard->counters.rejected_bytes += TierAdmission::ValueBytes(*entry);
+  // Otherwise the key would be worth less on disk after its second miss than without admission.
+  access.keyspace().RecordUse(key, entry->eviction_state());
   access.EraseEvicted(key, entry);
   return true;
 }

@@ -9,12 +9,13 @@ import os
 import random
 import sys
 import time
+from pathlib import Path
 
 import cached_values
 from harness.cases import cases_in, option, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import await_link, catch_up
-from harness.resp import parse
+from harness.resp import ConnectionLost, encode, parse
 from saving import save
 from string_store import DAY_S, Store
 
@@ -94,8 +95,8 @@ def case_a_scan_is_rejected_and_reported(options, folder):
     with Store(options, folder, *CACHE) as store:
         cache = Cache(store).fill()
         expect("nothing that was written ahead is rejected", cache.rejected() == 0)
-        expect("the threshold is the mean size",
-               store.field("admission_threshold_bytes") == VALUE_BYTES)
+        expect("the threshold is a little below the mean size",
+               store.field("admission_threshold_bytes") == VALUE_BYTES * 7 // 8)
         expect("the filter takes memory", 0 < store.field("admission_memory_bytes") < 100_000)
         old, scanned = store.must("KEYS", "*"), cache.new_keys(2 * KEYS_OF_LIMIT)
         with evictions_of(store) as evicted:
@@ -110,6 +111,15 @@ def case_a_scan_is_rejected_and_reported(options, folder):
                store.field("admission_saved_bytes") == rejected * VALUE_BYTES)
         expect("they count as evicted", store.field("evicted_keys") >= rejected)
         expect("the scan leaves most of the cache alone", len(cache.present(old)) > len(old) / 2)
+
+
+def case_a_few_larger_values_do_not_end_the_rejections(options, folder):
+    with Store(options, folder, *CACHE) as store:
+        cache = Cache(store)
+        for _ in range(KEYS_OF_LIMIT // 4):
+            store.write({key: value_of(key, VALUE_BYTES + 5000) for key in cache.new_keys(1)})
+            cache.write_ahead(cache.new_keys(KEYS_AT_ONCE))
+        expect("values are rejected", cache.fill().rejections_of_scan() > KEYS_OF_LIMIT / 8)
 
 
 def case_snapshots_reject_before_memory_is_full(options, folder):
@@ -199,9 +209,15 @@ def case_saves_and_backups_keep_new_values(options, folder):
             store.server.stop(remove=False)
             store.restart()
 
+        def is_at_rest():
+            before = store.field("disk_bytes")
+            time.sleep(0.2)
+            return store.field("disk_bytes") == before and not store.field("rdb_bgsave_in_progress")
+
         def keeps_value(action):
             keys = cache.fill().new_keys(1)
             save(store.client)
+            eventually("the cache has freed enough space", is_at_rest)
             cache.request(keys)
             action()
             return len(cache.present(keys))
@@ -297,6 +313,41 @@ def case_kills(options, folder):
             expect("after kill %d, %r are back" % (kill, after - before), after <= before)
             expect("after kill %d, %r are lost" % (kill, before - after - evicted),
                    before - after <= evicted)
+            store.expect_values("after the kill", {key: value_of(key) for key in after})
+            store.must("CONFIG", "SET", "max-disk", LIMIT)
+
+
+def kill_under_load(store, cache, rng):
+    """Returns the keys with acknowledged values, and those whose eviction was announced."""
+    with store.server.connect(timeout_s=PATIENCE_S) as listener:
+        listener.must("SUBSCRIBE", "__keyevent@0__:evicted")
+        keys = cache.new_keys(rng.randrange(KEYS_OF_LIMIT // 2, KEYS_OF_LIMIT))
+        cache.request(keys)
+        store.client.send(b"".join(encode("GET", key) + encode("SET", key, value_of(key))
+                                   for key in cache.new_keys(rng.randrange(1, 60))))
+        store.server.kill()
+        evicted = set()
+        with contextlib.suppress(ConnectionLost):
+            while True:
+                evicted.add(parse(listener.read_reply())[2])
+    return keys, evicted
+
+
+def case_kills_in_the_middle_of_rejections(options, folder):
+    """The kill can swallow the last events, but the log then has their deletions."""
+    rng = random.Random(options.seed)
+    with Store(options, folder, *CACHE) as store:
+        cache = Cache(store)
+        for kill in range(options.kills):
+            keys, evicted = kill_under_load(store, cache.fill(), rng)
+            log = b"".join(path.read_bytes() for path in Path(store.folder).glob("*/*.incr.aof"))
+            store.server.flags += ["--max-disk", "0"]
+            store.restart()
+            after = cache.present(keys)
+            expect("values were evicted", evicted & set(keys))
+            expect("after kill %d, %r are back" % (kill, after & evicted), not after & evicted)
+            lost = {key for key in set(keys) - after - evicted if encode("DEL", key) not in log}
+            expect("after kill %d, %r are lost" % (kill, lost), not lost)
             store.expect_values("after the kill", {key: value_of(key) for key in after})
             store.must("CONFIG", "SET", "max-disk", LIMIT)
 

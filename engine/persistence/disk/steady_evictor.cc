@@ -18,6 +18,8 @@ namespace {
 // a whole pass, whatever that frees, and by then about 45% of it is below the lower threshold.
 constexpr double kShareOfRowsBelowThreshold = 0.3;
 constexpr double kShareOfStringsBelowThreshold = 0.44;
+// A cache with admission spends a part of the hits that it gains on copying less.
+constexpr double kShareOfAdmittedStringsBelowThreshold = 0.55;
 // Among keys of equal worth, those in the oldest tables are the best to delete.
 constexpr double kWeightOfOldTies = 2;
 // A step that would free a smaller part of its tables leaves them alone.
@@ -26,9 +28,10 @@ constexpr uint64_t kMostFreedPartOfCache = 16;
 // The steps give way to a round when they have freed less than this part of most tables.
 constexpr uint64_t kLeastFreedPartOfPass = 6;
 
-double ShareBelowThreshold(const snapshot::LiveTierLayout& layout) {
+double ShareBelowThreshold(const snapshot::LiveTierLayout& layout, bool rejects_values) {
   return std::lerp(
-      kShareOfRowsBelowThreshold, kShareOfStringsBelowThreshold,
+      kShareOfRowsBelowThreshold,
+      rejects_values ? kShareOfAdmittedStringsBelowThreshold : kShareOfStringsBelowThreshold,
       static_cast<double>(layout.string_bytes) / static_cast<double>(layout.bytes + 1));
 }
 
@@ -105,7 +108,8 @@ Status SteadyEvictor::TakeSample(DiskCandidates& candidates, const StepHooks& ho
   ++samples_taken_;
   if (!sample.has_candidates()) return {};
   const snapshot::LiveTierLayout layout = tier_.Layout();
-  const EvictionThreshold threshold = sample.ThresholdFor(ShareBelowThreshold(layout));
+  const EvictionThreshold threshold =
+      sample.ThresholdFor(ShareBelowThreshold(layout, keyspace.admission().rejects()));
   last_sample_.emplace(SampleResult{
       .threshold = threshold,
       .live_share = EstimateLiveShare(sample.LiveBytes(layout), layout.bytes),

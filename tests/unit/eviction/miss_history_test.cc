@@ -159,7 +159,7 @@ TEST(AdmissionThresholdTest, ItAppliesOnlyWhileLiveDataFillsTheDisk) {
   threshold.NoteSample({.keys = 100, .live_bytes = 400, .mean_value_bytes = 8192});
   EXPECT_EQ(threshold.least_rejected_bytes(), kAll);
   threshold.NoteSample({.keys = 100, .live_bytes = 760, .mean_value_bytes = 8192});
-  EXPECT_EQ(threshold.least_rejected_bytes(), 8192U);
+  EXPECT_EQ(threshold.least_rejected_bytes(), 7168U);
 
   threshold.NoteKeys(80);
   EXPECT_EQ(threshold.least_rejected_bytes(), kAll);
@@ -171,7 +171,7 @@ TEST(AdmissionThresholdTest, ItAppliesOnlyWhileLiveDataFillsTheDisk) {
   threshold.NoteDisk(900, std::nullopt);
   EXPECT_EQ(threshold.least_rejected_bytes(), kAll);
   threshold.NoteDisk(900, 750);
-  EXPECT_EQ(threshold.least_rejected_bytes(), 8192U);
+  EXPECT_EQ(threshold.least_rejected_bytes(), 7168U);
 
   threshold.NoteKeys(0);
   threshold.NoteKeys(5000);

@@ -5,6 +5,8 @@
 #include <initializer_list>
 #include <string_view>
 
+#include "engine/keyspace/eviction_action.h"
+#include "engine/keyspace/key_access.h"
 #include "tests/sim/eventually.h"
 #include "tests/unit/engine/execution/cold_groups_fixture.h"
 
@@ -60,6 +62,22 @@ TEST_F(ProvisionalValuesTest, NorIsTheValueOfAKeyThatHasReturned) {
       IsProvisionalAfter("a", {"GET a:0", "SET a:0 v", "DEL a:0", "GET a:0", "SET a:0 v"}));
   EXPECT_FALSE(IsProvisionalAfter("b", {"GET b:0", "GET b:0", "SET b:0 v"}));
   EXPECT_FALSE(IsProvisionalAfter("c", {"GET c:0", "SET c:0 v", "DEBUG SPILL", "SET c:0 w"}));
+}
+
+TEST_F(ProvisionalValuesTest, ARejectedKeyKeepsItsUse) {
+  keyspace::Keyspace& keyspace = store_->store().keyspace();
+  ASSERT_TRUE(Eventually([&] { return keyspace.use_history().active(); }));
+  ASSERT_TRUE(IsProvisionalAfter("a", {"GET a:0", "SET a:0 v"}));
+  ChangeEntries("a", 1, [&](const keyspace::KeyHandle& key, memtable::Entry& entry) {
+    const eviction::AccessRule rule{.use = eviction::StateUse::kAdaptive};
+    const auto use = [&] {
+      return keyspace.use_history().Find({keyspace.space(0), key.ref.order()}, rule);
+    };
+    EXPECT_FALSE(use().has_value());
+    keyspace::KeyAccess access(keyspace, {.now_ms = 1});
+    EXPECT_TRUE(keyspace::RejectAction().Evict(access, key, &entry));
+    EXPECT_TRUE(use().has_value());
+  });
 }
 
 }  // namespace

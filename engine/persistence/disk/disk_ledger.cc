@@ -272,12 +272,30 @@ uint64_t DiskLedger::ForDeletionsOnVolume() const {
 }
 
 // Merged data beyond the limit has its own workspace, so that deleting it is not slow.
+Workspace DiskLedger::DeletionWorkspace() const {
+  const uint64_t merged = in_.usage.tier + in_.kept - in_.usage.unmerged;
+  return merged > limit_ ? Workspace(merged, in_.usage.tier, merged) : workspace_;
+}
+
 uint64_t DiskLedger::DeletionRoomInWorkspace() const {
-  const uint64_t tier = in_.usage.tier + in_.kept;
-  const uint64_t merged = tier - in_.usage.unmerged;
-  const Workspace space = merged > limit_ ? Workspace(merged, in_.usage.tier, merged) : workspace_;
+  const Workspace space = DeletionWorkspace();
   return std::min(ExcessOver(space.Mark(kLowestPaceMark), in_.usage.Committed()),
-                  ExcessOver(space.Mark(kTombstoneMark), tier));
+                  ExcessOver(space.Mark(kTombstoneMark), in_.usage.tier + in_.kept));
+}
+
+// On a slow disk or a busy machine, the cleaning may not keep up with any fixed amount. So the
+// amount is halved for each unit beyond the marks, unless only deletions can make room.
+uint64_t DiskLedger::LeastForDeletions() const {
+  constexpr uint64_t kLeastDeletedPart = 16'384;
+  constexpr uint64_t kMostHalvings = 6;
+  const uint64_t least = std::max(limit_ / kLeastDeletedPart, kLeastDeletionBytes);
+  if (!MayReachOwnLimit() || !SpaceWillBeFreed()) return least;
+  const Workspace space = DeletionWorkspace();
+  const uint64_t excess =
+      std::max(ExcessOver(SettledBytes(), space.Mark(kLowestPaceMark)),
+               ExcessOver(in_.usage.tier + in_.kept, space.Mark(kTombstoneMark)));
+  const uint64_t unit = std::max<uint64_t>(space.Mark(1) - space.Mark(0), 1);
+  return least >> std::min(excess / unit, kMostHalvings);
 }
 
 // Writers stop at the limit of a volume, so tombstones must not take the files there. If the data
@@ -293,13 +311,11 @@ uint64_t DiskLedger::DeletionRoomBesideWriters() const {
 // Another program may take all free space before the next measurement. Deletions then run on the
 // reserve, so they may take only a part of that, however much is free now.
 uint64_t DiskLedger::ForDeletions() const {
-  constexpr uint64_t kLeastDeletedPart = 16'384;
   const uint64_t of_reserve = in_.usage.IsTight() ? Floors().Needed() / 8 : DiskUsage::kUnlimited;
   if (!in_.has_tier || !in_.can_reclaim) return of_reserve;
   const uint64_t room =
       MayReachOwnLimit() ? DeletionRoomInWorkspace() : DeletionRoomBesideWriters();
-  return std::min(of_reserve,
-                  std::max({room / 8, limit_ / kLeastDeletedPart, kLeastDeletionBytes}));
+  return std::min(of_reserve, std::max(room / 8, LeastForDeletions()));
 }
 
 // Jobs and entries never get the room of the next snapshot or of further deletions.

@@ -151,7 +151,9 @@ class DiskLedger {
   uint64_t SettledBytes() const;
   uint64_t StayingBytes() const;
   uint64_t VolumeBesideFloors() const;
+  Workspace DeletionWorkspace() const;
   uint64_t DeletionRoomInWorkspace() const;
+  uint64_t LeastForDeletions() const;
   uint64_t DeletionRoomBesideWriters() const;
   bool MayReachOwnLimit() const;
   bool IsFarBelowLimit() const;

@@ -252,11 +252,40 @@ TEST(DiskLedger, DataInMemoryCannotTakeADatabaseBeyondItsLimit) {
 TEST(DiskLedger, DeletionsAreSlowedAtMaxDiskButKeepRoomAfterItWasLowered) {
   EXPECT_GT(DiskLedger(Database(800, 0, 0)).ForDeletions(), 15 * kPart);
   EXPECT_LT(DiskLedger(Database(960, 200, 0)).ForDeletions(), kMb);
-  EXPECT_NEAR(DiskLedger(Database(800, 0, 210)).ForDeletions(), 0.6 * kMb, 0.1 * kMb);
+  EXPECT_NEAR(DiskLedger(Database(800, 0, 203)).ForDeletions(), 0.6 * kMb, 0.1 * kMb);
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForDeletions(), 20 * kPart);
   // Outdated rows do not raise the marks, or commands such as EXPIRE could add them without end.
   EXPECT_LT(DiskLedger(Database(1300, 350, 0)).ForDeletions(), kMb);
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForJob(), 180 * kPart);
+}
+
+// A unit is 4.2 parts. The marks of the tier and of the files are at 950.8 and 1001.2.
+TEST(DiskLedger, TheLeastAmountForDeletionsFallsBeyondTheMarks) {
+  const auto grant = [](const Inputs& inputs) { return DiskLedger(inputs).ForDeletions(); };
+  const uint64_t least = grant(CacheOfSteps(952, 0));
+  EXPECT_EQ(least, 1000 * kPart / 16'384);
+  EXPECT_EQ(grant(CacheOfSteps(960, 0)), least / 4);
+  EXPECT_EQ(grant(CacheOfSteps(900, 110)), least / 4);
+  EXPECT_EQ(grant(CacheOfSteps(1100, 0)), least / 64);
+  EXPECT_EQ(grant(Database(960, 200, 0)), least / 4);
+  // The data exceeds the limit, so only deletions can make room.
+  EXPECT_EQ(grant(Database(1500, 300, 0)), least);
+}
+
+// EXPIRE adds an outdated row for each key, and the cleaning is thirty times too slow for the
+// amount that such commands get at the marks.
+TEST(DiskLedger, WritesThatAddNoDataCannotOutrunASlowCleaning) {
+  for (const uint64_t limit : {28 * kMb, 1000 * kMb, 100'000 * kMb}) {
+    Inputs cache{.max_disk = limit, .drops = true, .evicts_in_steps = true};
+    const uint64_t live = limit * 8 / 10;
+    const uint64_t cleaned = std::max<uint64_t>(limit / 16'384, 16'384) / 30;
+    uint64_t outdated = 0;
+    for (int measurement = 0; measurement < 20'000; ++measurement) {
+      cache.usage = {.total = live + outdated, .tier = live + outdated, .unmerged = outdated};
+      outdated += DiskLedger(cache).ForDeletions() - cleaned;
+    }
+    EXPECT_LT(live + outdated, DiskLedger(cache).workspace().Mark(30)) << limit;
+  }
 }
 
 TEST(DiskLedger, DeletionsLeaveWritersTheirRoomOnAVolumeUnlessTheDataNearlyFillsIt) {

@@ -424,6 +424,12 @@ bool DiskLedger::SnapshotDue(bool is_cleaning) const {
   return released > in_.kept + (is_cleaning || IsOverfull() ? urgent : 0);
 }
 
+bool DiskLedger::HasObsoleteTables() const {
+  const DiskUsage& usage = in_.usage;
+  return usage.total >
+         usage.tier + usage.outside + usage.spilled + usage.compacting + workspace_.TableBytes();
+}
+
 bool DiskLedger::SnapshotPrecedesJobs() const {
   return LacksVolume() && in_.can_reclaim && DataBytes() <= volume_limit_ && SnapshotFreesSpace();
 }

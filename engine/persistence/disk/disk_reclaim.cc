@@ -336,11 +336,26 @@ Status DiskReclaim::ReleaseCheckpoints(const std::function<bool(const DiskLedger
   return {};
 }
 
+// A reader or another job may still use the tables that the last jobs have replaced. Until they
+// are removed, no snapshot frees them, and each further job would only add to the files.
+DiskLedger DiskReclaim::MeasureForJob(uint64_t wanted_bytes) {
+  constexpr std::chrono::milliseconds kPause{10};
+  constexpr std::chrono::seconds kLongestWait{1};
+  const Steady::time_point deadline = Steady::now() + kLongestWait;
+  while (true) {
+    limit_.meter().Measure();
+    const DiskLedger ledger = limit_.Ledger();
+    if (ledger.ForJob() >= wanted_bytes || !ledger.HasObsoleteTables() || stop_.load() ||
+        Steady::now() >= deadline)
+      return ledger;
+    std::this_thread::sleep_for(kPause);
+  }
+}
+
 // A step is tried even if it may not fit, because its output can be far smaller than its input.
 Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
   HF_TRY_STATUS(GoOn());
-  limit_.meter().Measure();
-  const DiskLedger ledger = limit_.Ledger();
+  const DiskLedger ledger = MeasureForJob(wanted_bytes);
   if (ledger.ForJob() >= wanted_bytes && !ledger.SnapshotPrecedesJobs()) return ledger.ForJob();
   Status released;
   if (ledger.SnapshotFreesSpace()) released = SnapshotForJob(wanted_bytes);
@@ -356,8 +371,7 @@ Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
 
 Result<uint64_t> DiskReclaim::MakeRoomWithoutLoan(uint64_t wanted_bytes) {
   HF_TRY_STATUS(GoOn());
-  limit_.meter().Measure();
-  DiskLedger ledger = limit_.Ledger();
+  DiskLedger ledger = MeasureForJob(wanted_bytes);
   const auto room = [&ledger] { return std::min(ledger.ForJobWithoutLoan(), ledger.ForJob()); };
   if (room() < wanted_bytes && ledger.SnapshotFreesSpace()) {
     HF_TRY_STATUS(SnapshotForJob(wanted_bytes));

@@ -94,6 +94,7 @@ class DiskReclaim {
   Status Snapshot();
   Status SnapshotForJob(uint64_t wanted_bytes);
   Status ReleaseCheckpoints(const std::function<bool(const DiskLedger&)>& lacks_room);
+  DiskLedger MeasureForJob(uint64_t wanted_bytes);
   Result<uint64_t> MakeRoom(uint64_t wanted_bytes);
   Result<uint64_t> MakeRoomWithoutLoan(uint64_t wanted_bytes);
   Result<uint64_t> PrepareStep(uint64_t wanted_bytes);

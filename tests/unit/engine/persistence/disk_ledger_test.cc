@@ -298,6 +298,17 @@ TEST(DiskLedger, DeletionsLeaveWritersTheirRoomOnAVolumeUnlessTheDataNearlyFills
   EXPECT_EQ(DiskLedger(database).ForDeletions(), unhindered);
 }
 
+TEST(DiskLedger, TheOutputOfJobsAndFlushesIsNotObsolete) {
+  Inputs cache = CacheOfSteps(900, 10);
+  EXPECT_FALSE(DiskLedger(cache).HasObsoleteTables());
+  cache.usage.total += 80 * kPart;
+  EXPECT_TRUE(DiskLedger(cache).HasObsoleteTables());
+  cache.usage.compacting = 50 * kPart;
+  EXPECT_TRUE(DiskLedger(cache).HasObsoleteTables());
+  cache.usage.spilled = 30 * kPart;
+  EXPECT_FALSE(DiskLedger(cache).HasObsoleteTables());
+}
+
 TEST(DiskLedger, JobsWaitForASnapshotThatLetsTheWritersOfAFullVolumeGoOn) {
   const auto with_replaced_tables = [](uint64_t tier_mb, uint64_t free_mb) {
     Inputs database = OnVolume(tier_mb, free_mb);

@@ -337,7 +337,8 @@ Status DiskReclaim::ReleaseCheckpoints(const std::function<bool(const DiskLedger
 }
 
 // A reader or another job may still use the tables that the last jobs have replaced. Until they
-// are removed, no snapshot frees them, and each further job would only add to the files.
+// are removed, no snapshot frees them, and each further job would only add to the files. On a tight
+// volume, failed writes may leave files that no wait removes, and refused writers need the jobs.
 DiskLedger DiskReclaim::MeasureForJob(uint64_t wanted_bytes) {
   constexpr std::chrono::milliseconds kPause{10};
   constexpr std::chrono::seconds kLongestWait{1};
@@ -345,8 +346,8 @@ DiskLedger DiskReclaim::MeasureForJob(uint64_t wanted_bytes) {
   while (true) {
     limit_.meter().Measure();
     const DiskLedger ledger = limit_.Ledger();
-    if (ledger.ForJob() >= wanted_bytes || !ledger.HasObsoleteTables() || stop_.load() ||
-        Steady::now() >= deadline)
+    if (ledger.IsTight() || ledger.ForJob() >= wanted_bytes || !ledger.HasObsoleteTables() ||
+        stop_.load() || Steady::now() >= deadline)
       return ledger;
     std::this_thread::sleep_for(kPause);
   }

@@ -11,6 +11,7 @@
 #include "aof/read/log_history.h"
 #include "aof/read/salvage_files.h"
 #include "aof/read/single_file.h"
+#include "engine/support/in_parallel.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -471,12 +472,13 @@ Status RemoveTemporaryFiles(FileSystem& fs, const std::string& directory,
   return {};
 }
 
-Status RemoveCheckpointDirectory(FileSystem& fs, const std::string& path) {
+Status RemoveCheckpointDirectory(FileSystem& fs, const std::string& path, size_t threads) {
   if (!HF_TRY(fs.Exists(path))) return {};
   // Without its metadata, the rest does not pass for a damaged checkpoint.
   static_cast<void>(fs.Unlink(JoinPath(path, kCheckpointFile)));
-  for (const std::string& name : HF_TRY(fs.List(path)))
-    HF_TRY_STATUS(fs.Unlink(JoinPath(path, name)));
+  const std::vector<std::string> names = HF_TRY(fs.List(path));
+  HF_TRY_STATUS(ForEachInParallel(names.size(), threads,
+                                  [&](size_t i) { return fs.Unlink(JoinPath(path, names[i])); }));
   return fs.RemoveDirectory(path);
 }
 

@@ -100,8 +100,8 @@ Status RemoveTemporaryFiles(FileSystem& fs, const std::string& directory,
                             const std::string& append_filename);
 
 // Removes a checkpoint with all that is in it; fine if there is none. No manifest names it any
-// more.
-Status RemoveCheckpointDirectory(FileSystem& fs, const std::string& path);
+// more. Up to `threads` of its files are removed at once.
+Status RemoveCheckpointDirectory(FileSystem& fs, const std::string& path, size_t threads = 1);
 
 // The highest number in the name of an incremental file, listed or not; 0: there is none.
 Result<int64_t> NewestSequence(FileSystem& fs, const std::string& directory,

@@ -10,6 +10,7 @@
 
 #include "aof/format/crc32c.h"
 #include "aof/read/log_recovery.h"
+#include "engine/support/in_parallel.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
@@ -149,11 +150,19 @@ Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path
 Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path,
                               const std::string& durable) {
   const std::unordered_set<std::string> shared = SharedTables(path, durable);
-  for (const std::string& name : HF_TRY(files.List(path))) {
-    if (shared.contains(name)) continue;
-    const auto file = HF_TRY(files.Open(aof::JoinPath(path, name), {}));
-    if (Status synced = file->Sync(); !synced) return synced;
+  std::vector<std::string> names = HF_TRY(files.List(path));
+  std::erase_if(names, [&shared](const std::string& name) { return shared.contains(name); });
+  std::vector<Status> synced(names.size());
+  const Status done = ForEachInParallel(names.size(), kParallelFileCalls, [&](size_t i) -> Status {
+    const auto file = HF_TRY(files.Open(aof::JoinPath(path, names[i]), {}));
+    synced[i] = file->Sync();
+    return synced[i];
+  });
+  // A failed sync must be reported even if another file could not be opened.
+  for (const Status& one : synced) {
+    if (!one) return one;
   }
+  HF_TRY_STATUS(done);
   return Status();
 }
 

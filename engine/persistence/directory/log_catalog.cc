@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "aof/read/log_recovery.h"
+#include "engine/support/in_parallel.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -31,14 +32,22 @@ aof::Manifest WithoutRetainedFiles(aof::Manifest manifest) {
 
 }  // namespace
 
-void RemoveSuperseded(FileSystem& file_system, const std::string& directory,
-                      const Superseded& old) {
-  for (const std::string& file : old.files)
-    static_cast<void>(file_system.Unlink(aof::JoinPath(directory, file)));
-  for (const std::string& checkpoint : old.checkpoints) {
-    static_cast<void>(
-        aof::RemoveCheckpointDirectory(file_system, aof::JoinPath(directory, checkpoint)));
-  }
+void RemoveSuperseded(FileSystem& file_system, const std::string& directory, const Superseded& old,
+                      size_t threads) {
+  const auto remove_files = [&] {
+    for (const std::string& file : old.files)
+      static_cast<void>(file_system.Unlink(aof::JoinPath(directory, file)));
+  };
+  const auto remove_checkpoints = [&] {
+    for (const std::string& name : old.checkpoints) {
+      static_cast<void>(
+          aof::RemoveCheckpointDirectory(file_system, aof::JoinPath(directory, name), threads));
+    }
+  };
+  static_cast<void>(ForEachInParallel(2, threads, [&](size_t part) {
+    part == 0 ? remove_files() : remove_checkpoints();
+    return Status();
+  }));
 }
 
 LogCatalog::LogCatalog(FileSystem& file_system, std::string manifest_path,

@@ -29,8 +29,10 @@ struct Superseded {
   std::vector<std::string> checkpoints;  // aof::RemoveCheckpointDirectory
 };
 
-// What cannot be removed now is removed at the next start.
-void RemoveSuperseded(FileSystem& file_system, const std::string& directory, const Superseded& old);
+// What cannot be removed now is removed at the next start. With more than one thread, that many
+// remove the files of a checkpoint, and a further one removes the other files.
+void RemoveSuperseded(FileSystem& file_system, const std::string& directory, const Superseded& old,
+                      size_t threads = 1);
 
 class LogCatalog final : public aof::SegmentCatalog {
  public:

@@ -19,6 +19,7 @@
 #include "engine/persistence/save/checkpoint_order.h"
 #include "engine/persistence/save/key_recount.h"
 #include "engine/persistence/save/walk_progress.h"
+#include "engine/support/in_parallel.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/hot_listing.h"
 #include "engine/tier/tier_repair.h"
@@ -300,8 +301,9 @@ Status SnapshotRun::Publish(const std::string& name, const std::string& first_lo
   const auto keep = static_cast<size_t>(core.config().Integer("snapshot-keep"));
   const Superseded old =
       HF_TRY(environment_.catalog->SwitchToCheckpoint(name, metadata_.id, first_log, keep));
-  // The switch is durable: what came before is garbage.
-  RemoveSuperseded(core.file_system(), environment_.directory, old);
+  // The switch is durable: what came before is garbage. The writers of a full store wait for that
+  // space, and each removal may wait for the disk to discard its blocks.
+  RemoveSuperseded(core.file_system(), environment_.directory, old, kParallelFileCalls);
   return {};
 }
 

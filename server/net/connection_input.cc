@@ -23,7 +23,9 @@ void ConnectionInput::Grow(size_t room, size_t missing) {
   const bool reaches_end = missing >= room && size_ + missing <= doubled;
   buffer.reserve(reaches_end ? size_ + missing + kMinRoomBytes : doubled);
   buffer.assign(buffer_, 0, size_);
-  buffer.resize(buffer.capacity());
+  // Zeroing the room would cost as much as receiving a long value into it.
+  const size_t capacity = buffer.capacity();
+  buffer.resize_and_overwrite(capacity, [capacity](char*, size_t) { return capacity; });
   buffer_.swap(buffer);
 }
 

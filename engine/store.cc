@@ -530,7 +530,9 @@ void Store::FollowActivity() {
                                         .disk_bytes = ledger.usage().total,
                                         .disk_limit = ledger.limit()};
   const bool has_work = core_.loading() || ledger.ExceedsAnyLimit() || disk.HasFailures();
-  if (core_.idle_detector().Update(activity, has_work)) disk.WakeThreads();
+  if (!core_.idle_detector().Update(activity, has_work)) return;
+  disk.WakeThreads();
+  if (cold_tier_ != nullptr) cold_tier_->WakeCollector();
 }
 
 void Store::SampleFigures() {

@@ -128,9 +128,16 @@ void ColdTier::Start() {
   writes_->Start();
   reads_->Start();
   sweep_thread_.Start({.name = "cold-sweep",
-                       .step = [this] { return collector_.RunRound(); },
+                       .step = [this] { return CollectPieces(); },
                        .first_pause = snapshot::PiecePace::kLongPause});
   hint_sweep_thread_.Start();
+}
+
+PeriodicThread::Duration ColdTier::CollectPieces() {
+  const std::chrono::milliseconds pause = collector_.RunRound();
+  const bool rests = pause == snapshot::PiecePace::kLongPause && collector_.is_settled() &&
+                     core_.idle_detector().is_idle();
+  return rests ? IdleDetector::kIdlePause : pause;
 }
 
 void ColdTier::Stop() {
@@ -416,13 +423,18 @@ void ColdTier::Housekeep() {
 }
 
 // The collector keeps up with new values and deletions. This finds the values that have died in
-// other ways or before the start, and checks more as long as many are dead.
+// other ways or before the start, and checks more as long as many are dead. An idle store does the
+// work of several seconds at once, because each batch also wakes the allocator's thread.
 void ColdTier::SweepSome() {
   constexpr int64_t kMostNs = 50'000'000;
   const int64_t started_ns = core_.clock().MonotonicNs();
-  uint64_t left = kValuesPerSweep;
   const bool changed = value_sweep_.Look({writes_->Figures().landings, tier_->Figures().disk_bytes,
                                           tier_->ValuesReleased(), references_.CountHeld()});
+  ++seconds_without_sweep_;
+  if (!changed && core_.idle_detector().is_idle() &&
+      seconds_without_sweep_ < IdleDetector::kIdlePause.count())
+    return;
+  uint64_t left = kValuesPerSweep * static_cast<uint64_t>(std::exchange(seconds_without_sweep_, 0));
   while (!value_sweep_.resting() &&
          core_.clock().MonotonicNs() - started_ns < (changed ? kMostNs : 3 * kMostNs) &&
          (left > 0 || (!changed && value_sweep_.TakeSavedValues(kValuesPerSweep)))) {

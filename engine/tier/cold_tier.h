@@ -145,6 +145,8 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // budget, some long values that nobody names any more are freed, and what is dead leaves the
   // disk.
   void Housekeep();
+  // Ends the long pause that the collector of pieces makes in an idle store.
+  void WakeCollector() { sweep_thread_.Wake(); }
   // The same thread calls this several times a second, so that eviction works ahead of heavy
   // spills.
   void FollowSpills(int64_t now_ns);
@@ -177,6 +179,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   uint64_t WorkingBytes() const;
   void MeasureMemory();
   void CountMemory();
+  PeriodicThread::Duration CollectPieces();
   void SweepSome();
   Status ReadRows(uint64_t longest, const TakeOrdered& take,
                   const std::function<Status(const snapshot::LiveTier::TakeOrdered&)>& read_rows);
@@ -206,6 +209,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::atomic<bool> holds_writers_{false};
   std::atomic<uint64_t> dropped_bytes_{0};
   ValueSweepSchedule value_sweep_;    // Only Housekeep uses it.
+  int seconds_without_sweep_ = 0;     // The same holds for this.
   ColdFilterBuilder filter_builder_;  // Only Housekeep uses it.
   eviction::SpillPace spill_pace_;
 };

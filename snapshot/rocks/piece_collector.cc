@@ -104,6 +104,7 @@ std::chrono::milliseconds PieceCollector::RunRound() {
          cleaner.Step(effort, PieceCleaner::Clock::now()).value_or(false))
     ++jobs;
   if (jobs == most_jobs && short_of_room) cleaner.RequestRoom();
+  is_settled_ = effort == Effort::kIdle && jobs == 0;
   const auto pause = pace_.End(work_is_left || (jobs == most_jobs && !paced));
   return backlog_ == Backlog::kCalm ? std::min(pause, PiecePace::kShortPause) : pause;
 }

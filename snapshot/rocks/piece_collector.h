@@ -33,6 +33,8 @@ class PieceCollector {
   // Runs one round of the background work, which is to sweep and then to clean. Returns the time
   // that the caller lets pass before the next round. Only one thread calls it.
   std::chrono::milliseconds RunRound();
+  // No pieces have landed lately, and the last round found no table to clean.
+  bool is_settled() const { return is_settled_; }
   // Ends the running call soon, and all later ones at once. It also cancels the cleaner.
   void Cancel();
   uint64_t pieces_deleted() const { return deleted_.load(std::memory_order_relaxed); }
@@ -54,8 +56,9 @@ class PieceCollector {
   std::atomic<bool> cancelled_{false};
   std::atomic<uint64_t> deleted_{0};
   const LiveTier::IsHeld is_referenced_;
-  // Only RunRound uses these three.
+  // Only the thread of the rounds uses these four.
   PiecePace pace_;
+  bool is_settled_ = false;
   Backlog backlog_ = Backlog::kNone;
   uint64_t next_whole_value_ = 0;
   Mutex mutex_;

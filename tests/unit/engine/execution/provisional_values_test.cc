@@ -80,5 +80,22 @@ TEST_F(ProvisionalValuesTest, ARejectedKeyKeepsItsUse) {
   });
 }
 
+// The store sets the bound anew ten times a second, so the test repeats its attempt.
+TEST_F(ProvisionalValuesTest, AWriterThatWaitsLongForDiskSpaceKeepsNewValuesFromBeingRejected) {
+  Store& store = store_->store();
+  const auto is_spared = [&store] {
+    return store.keyspace().admission().misses().IsBeingBuilt(1, store.clock().MonotonicMs());
+  };
+  ASSERT_TRUE(Eventually([&] { return !is_spared(); }));
+  Executor executor(store.execution());
+  EXPECT_TRUE(Eventually([&] {
+    ParkingClient writer(executor);
+    writer.session.disk_wait_since_ms =
+        store.clock().MonotonicMs() - eviction::MissHistory::kBuildMs;
+    store.core().write_verdict().AdmitUpTo(0, WriteVerdict::kAnyBytes, 0);
+    return !writer.Try("RPUSH list item").has_value() && is_spared();
+  }));
+}
+
 }  // namespace
 }  // namespace holdfast::engine_test

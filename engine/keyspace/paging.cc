@@ -105,14 +105,23 @@ void Paging::Note(const KeyHandle& key, Entry& entry) {
       [[unlikely]]
     Back(key, entry);
   Recount(object);
-  Listing& listing = ListingOf(object);
-  if (!listing.HasShrunk(object) || !entry.Has(memtable::kDirty) || entry.ticket() != 0) [[likely]]
+  if (WriteIfShrunk(key, entry)) [[likely]]
     return;
-  // The row in the tier keeps all its pieces, so the disk gets their room back only after a write.
-  // If that cannot be queued now, the next change tries again.
+  key.shard->residency->postponed().insert(
+      {keyspace_.space(key.database), key.ref.hash, std::string(key.name())});
+}
+
+// The row in the tier keeps all its pieces, so the disk gets their room back only after a write.
+bool Paging::WriteIfShrunk(const KeyHandle& key, Entry& entry) {
+  const Collection* object = entry.object();
+  if (object == nullptr || object->listing == nullptr) return true;
+  Listing& listing = ListingOf(*object);
+  if (!listing.HasShrunk(*object) || !entry.Has(memtable::kDirty) || entry.ticket() != 0)
+    return true;
   const uint64_t written_items = listing.written_items;
-  if (!keyspace_.write_back().QueueWrite(key, entry, /*evict=*/false))
-    listing.written_items = written_items;
+  if (keyspace_.write_back().QueueWrite(key, entry, /*evict=*/false)) return true;
+  listing.written_items = written_items;
+  return false;
 }
 
 void Paging::Back(const KeyHandle& key, Entry& entry) {

@@ -57,6 +57,9 @@ class Paging {
 
   // An entry that holds a tree has been changed, or has come from the tier.
   void Note(const KeyHandle& key, memtable::Entry& entry);
+  // Queues the write of a collection that has lost half of its items. Returns false if that is due,
+  // but the queue has no room for it now.
+  bool WriteIfShrunk(const KeyHandle& key, memtable::Entry& entry);
   // N0: such a collection must not share pages with another key, as it has no value id yet.
   static bool MustBeCopied(const memtable::Collection& object) {
     // Pages of zeros take little memory, however many items they stand for.

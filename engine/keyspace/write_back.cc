@@ -102,7 +102,9 @@ void WriteBack::QueuePostponed(Shard& shard) {
                            !shard.residency->Pinned(first->space, key.ref);
       if (returns && !entry->Has(memtable::kDirty)) {
         DropClean(key, entry);
-      } else if ((deleted || returns) && !QueueWrite(key, *entry, returns)) {
+      } else if (deleted || returns) {
+        if (!QueueWrite(key, *entry, returns)) return;
+      } else if (idle && !keyspace_.paging().WriteIfShrunk(key, *entry)) {
         return;
       }
     }

@@ -8,6 +8,7 @@
 #include "aof/posix_file_system.h"
 #include "engine/tier/cold_tier.h"
 #include "snapshot/format/cold_row.h"
+#include "tests/unit/engine/execution/cold_groups_fixture.h"
 #include "tests/unit/engine/tier_fixture.h"
 
 namespace holdfast::engine_test {
@@ -127,6 +128,23 @@ TEST_F(ShrunkCollectionTest, ItsPiecesAreSweptWithoutASnapshotOrAnEviction) {
   ASSERT_EQ(Run("LTRIM list -10 -1"), "OK");
   EXPECT_TRUE(Eventually([&] { return Number("cold_pieces_swept") >= 290; }));
   EXPECT_EQ(Run("LINDEX list 0"), fmt::format("{:010000}", 290));
+}
+
+using PostponedWriteTest = ColdGroupsTest;
+
+TEST_F(PostponedWriteTest, AShrunkCollectionIsWrittenWithoutAnotherChange) {
+  Open("allkeys-lru");
+  ASSERT_EQ(Run("DEBUG SET-ACTIVE-EXPIRE 1"), "OK");
+  const std::string item = Noise(10'000);
+  for (int i = 0; i < 300; ++i) Run("RPUSH list " + item);
+  Spill();
+  const snapshot::LiveTier& tier = store_->store().cold_tier()->live_tier();
+  ASSERT_GT(tier.Layout().piece_bytes, 2'000'000U);
+  keyspace::WriteBack& write_back = store_->store().keyspace().write_back();
+  write_back.HoldNewWrites();
+  EXPECT_EQ(Run("LTRIM list -10 -1"), "OK");
+  write_back.ReleaseNewWrites();
+  EXPECT_TRUE(Eventually([&] { return tier.Layout().piece_bytes < 500'000; }));
 }
 
 class ColdCollectionLimitTest : public TierFixture<aof::PosixFileSystem> {

@@ -47,7 +47,8 @@ struct LogFigures {
   uint64_t syncs = 0;
   uint64_t rewrites = 0;
   uint64_t changes_since_save = 0;
-  uint64_t replay_ms = 0;  // the estimate of what a start would need now
+  uint64_t dirtied_bytes_since_save = 0;  // They are counted only near a disk limit.
+  uint64_t replay_ms = 0;                 // the estimate of what a start would need now
   bool save_scheduled = false;
   bool dump_failed = false;  // The last SAVE or BGSAVE has left `dbfilename` out of date.
   uint64_t disk_bytes = 0;   // of the log, the checkpoints and the tier, when last looked at

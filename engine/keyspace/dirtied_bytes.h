@@ -24,12 +24,17 @@ class DirtiedBytes {
   // Returns the sum, and sets it to 0.
   uint64_t Take() {
     if (sum() == 0) return 0;
-    return bytes_.exchange(0, std::memory_order_relaxed);
+    const uint64_t bytes = bytes_.exchange(0, std::memory_order_relaxed);
+    taken_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+    return bytes;
   }
+  // This is all that was ever counted. It may miss the bytes of a Take that is running.
+  uint64_t total() const { return taken_bytes_.load(std::memory_order_relaxed) + sum(); }
 
  private:
   std::atomic<bool> is_on_{false};
   alignas(64) std::atomic<uint64_t> bytes_{0};
+  std::atomic<uint64_t> taken_bytes_{0};
 };
 
 }  // namespace holdfast::keyspace

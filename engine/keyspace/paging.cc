@@ -99,7 +99,9 @@ Paging::Move::~Move() {
 
 void Paging::Note(const KeyHandle& key, Entry& entry) {
   Collection& object = *entry.object();
+  const uint64_t changed_bytes = object.pages.TakeChangedBytes() + object.second.TakeChangedBytes();
   if (MustBeCopied(object)) return;
+  if (changed_bytes != 0) keyspace_.dirtied_bytes().Add(changed_bytes);
   if (object.HasColdParts()) CountPartial(key, true);
   if (object.listing == nullptr || (object.second.hold() == nullptr && !object.second.empty()))
       [[unlikely]]

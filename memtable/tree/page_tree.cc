@@ -199,10 +199,17 @@ void PageTree::OwnNodes(Place& place) {
   }
 }
 
+// N2: the page is about to change. If it is shared, a copy takes its place later.
 void PageTree::Own(Place& place) {
   OwnNodes(place);
-  if (Child& page = At(place, place.levels_ - 1); page.cold()) [[unlikely]]
-    BringIn(page, 0);
+  Child& leaf = At(place, place.levels_ - 1);
+  if (leaf.cold()) [[unlikely]]
+    BringIn(leaf, 0);
+  const auto& page = *static_cast<const CountedBlock*>(leaf.below);
+  if (page.Shared() || PieceMark(page).number() == 0) [[likely]]
+    return;
+  CountChange(page);
+  PieceMark(page).Clear();
 }
 
 // Room for so many children in the node that `child` holds, which nobody shares.
@@ -238,10 +245,16 @@ PageTree::Node* PageTree::Split(Node* node, size_t from) {
 
 // ---- pages
 
+void PageTree::CountChange(const CountedBlock& page) {
+  changed_bytes_ =
+      static_cast<uint32_t>(std::min<uint64_t>(changed_bytes_ + page.size, UINT32_MAX));
+}
+
 CountedBlock* PageTree::Open(Place& place) {
   HF_CHECK(place);
   Own(place);
   CountedBlock* page = Block(place);
+  if (page->Shared()) CountChange(*page);
   totals_.bytes -= page->AllocatedBytes();
   return page;
 }
@@ -268,7 +281,6 @@ char* PageTree::Overwrite(Place& place) {
     Close(place, page);
   }
   HF_DCHECK(!page->Shared());
-  PieceMark(*page).Clear();
   return page->data();
 }
 

@@ -84,6 +84,9 @@ class PageTree {
   TreeWindow* window() const { return window_; }
   // Whether the tier has the tree as it is now.
   bool IsStored() const { return empty() || PieceMark(RootNode()).landed(); }
+  // Returns the size of the pages that the tier has to write again because of the changes since the
+  // last call. A page counts at its first change after it was written or captured.
+  uint64_t TakeChangedBytes() { return std::exchange(changed_bytes_, 0); }
   const Child& root() const { return root_; }
   uint8_t height() const { return static_cast<uint8_t>(empty() ? 0 : RootNode().level + 1); }
 
@@ -248,6 +251,7 @@ class PageTree {
   void OwnNodes(Place& place);
   void OwnNode(Child& child);
   void Unshare(Child& child);
+  void CountChange(const CountedBlock& page);
   void Widen(Child& child, size_t children);
   void Insert(Child& holder, size_t at, const Child& added);
   Node* Split(Node* node, size_t from);
@@ -262,6 +266,7 @@ class PageTree {
     std::swap(totals_, other.totals_);
     std::swap(hold_, other.hold_);
     std::swap(faulted_, other.faulted_);
+    std::swap(changed_bytes_, other.changed_bytes_);
   }
 
   Child root_;  // its `below` is a node, or null
@@ -271,6 +276,7 @@ class PageTree {
   mutable std::unique_ptr<std::map<uint64_t, TreePart>> faulted_;
   TreeWindow* window_ = nullptr;
   bool probed_ = false;
+  uint32_t changed_bytes_ = 0;  // It saturates.
 };
 
 }  // namespace holdfast::memtable

@@ -57,7 +57,6 @@ struct KeyLoader::Planner {
     const uint64_t after = entry.object()->TreeBytes();
     if (!wanted.writes || after <= before) return;
     wanted.key.shard->residency->NoteNeededBytes(after - before);
-    loader.keyspace_.dirtied_bytes().Add(after - before);
   }
 
   void Run(memtable::PageWants& wants, const memtable::Entry& entry) const {

@@ -268,7 +268,8 @@ bool DiskLedger::MayReachOwnLimit() const { return own_limit_ - own_limit_ / 4 <
 uint64_t DiskLedger::ForDeletionsOnVolume() const {
   const uint64_t available = in_.usage.Available();
   const uint64_t floor = Floors().Needed() - Floors().ForCompaction() / 2;
-  return std::max({ExcessOver(available, floor) / 4, available / 32, kLeastDeletionBytes});
+  return std::max({ExcessOver(available, floor) / 4,
+                   ExcessOver(available, Floors().ForSnapshot()) / 32, kLeastDeletionBytes});
 }
 
 // Merged data beyond the limit has its own workspace, so that deleting it is not slow.
@@ -309,9 +310,12 @@ uint64_t DiskLedger::DeletionRoomBesideWriters() const {
 }
 
 // Another program may take all free space before the next measurement. Deletions then run on the
-// reserve, so they may take only a part of that, however much is free now.
+// reserve, so they may take only a part of that, however much is free now. The pages that they
+// change must also fit into what is left of it, or no snapshot could apply them.
 uint64_t DiskLedger::ForDeletions() const {
-  const uint64_t of_reserve = in_.usage.IsTight() ? Floors().Needed() / 8 : DiskUsage::kUnlimited;
+  const uint64_t of_reserve = in_.usage.IsTight()
+                                  ? std::min(Floors().Needed() / 8, ForDeletionsOnVolume())
+                                  : DiskUsage::kUnlimited;
   if (!in_.has_tier || !in_.can_reclaim) return of_reserve;
   const uint64_t room =
       MayReachOwnLimit() ? DeletionRoomInWorkspace() : DeletionRoomBesideWriters();

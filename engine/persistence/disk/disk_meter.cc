@@ -61,7 +61,7 @@ bool SharesVolumeWithTier(const DiskUsage& usage) {
 }  // namespace
 
 // A large collection is dirty as a whole although only its changed pages are written, so the log
-// is a second bound.
+// gives a second bound. One short command can change many pages, which the dirtied bytes show.
 uint64_t DiskMeter::PendingBytes() const {
   constexpr uint64_t kBytesPerChange = 4096;
   const aof::LogFront* log = core_.log().active();
@@ -72,8 +72,9 @@ uint64_t DiskMeter::PendingBytes() const {
   if (log == nullptr) return dirty;
   commands::LogFigures figures;
   scheduler_.FillFigures(figures);
-  return std::min(dirty,
-                  2 * log->Stats().current_bytes + kBytesPerChange * figures.changes_since_save);
+  const uint64_t by_log =
+      2 * log->Stats().current_bytes + kBytesPerChange * figures.changes_since_save;
+  return std::min(dirty, std::max(by_log, figures.dirtied_bytes_since_save));
 }
 
 bool DiskMeter::SnapshotsHelp(const DiskUsage& usage) const {

@@ -42,6 +42,7 @@ bool SnapshotMayNotFitLater(uint64_t log_bytes, std::optional<uint64_t> free_byt
 
 SavePolicy::Baseline SavePolicy::TakeBaseline(Core& core, const DataDirectory& directory) {
   return {.changes = core.statistics().Sum().changes,
+          .dirtied_bytes = core.keyspace().dirtied_bytes().total(),
           .meter = ReplayMeter(core).Read(directory.tier())};
 }
 
@@ -80,6 +81,7 @@ void SavePolicy::RecordSuccess(Baseline baseline) {
   ForgetFailures();
   last_success_ns_ = core_.clock().MonotonicNs();
   changes_at_save_ = baseline.changes;
+  dirtied_bytes_at_save_ = baseline.dirtied_bytes;
   replayed_commands_ = 0;
   replay_ns_ = 0;
   replay_meter_.Restart(std::move(baseline.meter));
@@ -230,6 +232,9 @@ bool SavePolicy::HasUnsavedChanges(uint64_t changes) const {
 
 void SavePolicy::FillFigures(uint64_t changes, bool running, commands::LogFigures& figures) const {
   figures.changes_since_save = changes - std::min(changes, changes_at_save_);
+  const uint64_t dirtied_bytes = core_.keyspace().dirtied_bytes().total();
+  figures.dirtied_bytes_since_save =
+      dirtied_bytes - std::min(dirtied_bytes, dirtied_bytes_at_save_);
   figures.replay_ms = static_cast<uint64_t>(EstimatedReplayNs(changes) / kOneMillisecondNs);
   figures.last_rewrite_seconds = last_duration_seconds_;
   if (running) figures.current_rewrite_seconds = SecondsSince(started_ns_);

@@ -26,6 +26,7 @@ class SavePolicy {
   // The store's counters just before a save. If the save succeeds, changes are counted from here.
   struct Baseline {
     uint64_t changes = 0;
+    uint64_t dirtied_bytes = 0;
     ReplayMeter::Reading meter;
   };
   static Baseline TakeBaseline(Core& core, const DataDirectory& directory);
@@ -87,6 +88,7 @@ class SavePolicy {
   // These describe the work since the last successful save.
   int64_t last_success_ns_;
   uint64_t changes_at_save_ = 0;
+  uint64_t dirtied_bytes_at_save_ = 0;
   uint64_t replayed_commands_ = 0;  // replayed at startup and still in the log
   int64_t replay_ns_ = 0;           // the time that replaying them took
   ReplayEstimate replay_estimate_;

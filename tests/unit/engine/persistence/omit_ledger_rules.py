@@ -63,7 +63,9 @@ MISTAKES = [
     Mistake("Deletions may take the writers' room on a volume", STALL,
             ": DeletionRoomBesideWriters();", ": DiskUsage::kUnlimited;"),
     Mistake("Deletions may get nothing", STARVED,
-            "ExcessOver(available, floor) / 4, available / 32, kLeastDeletionBytes",
+            "ExcessOver(available, floor) / 4,\n"
+            "                   ExcessOver(available, Floors().ForSnapshot()) / 32, "
+            "kLeastDeletionBytes",
             "ExcessOver(available, Floors().Needed() + Floors().Slack())"),
     Mistake("The history does not yield", EXCESS,
             "return in_.max_disk != 0 ? unused :", "return in_.max_disk != 0 ? limit :"),

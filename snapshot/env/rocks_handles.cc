@@ -15,6 +15,19 @@
 #include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
+namespace {
+
+// RocksDB 7 must be told not to end the pauses of other callers too. RocksDB 9 never does.
+template <typename Database>
+void EnableDeletionsOnce(Database& database) {
+  if constexpr (requires { database.EnableFileDeletions(false); }) {
+    database.EnableFileDeletions(false).PermitUncheckedError();
+  } else {
+    database.EnableFileDeletions().PermitUncheckedError();
+  }
+}
+
+}  // namespace
 
 rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path) {
   rocksdb::IngestExternalFileArg file;
@@ -42,6 +55,12 @@ Status RocksHandles::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& f
   Status ingested = FromRocks(db->IngestExternalFiles(files), "ingesting files into the cold tier");
   if (!ingested) errors->Note(ingested.error());
   return ingested;
+}
+
+void RocksHandles::ResumeFileDeletions() const { EnableDeletionsOnce(*db); }
+
+void RocksHandles::RemoveObsoleteTables() const {
+  if (db->DisableFileDeletions().ok()) ResumeFileDeletions();
 }
 
 Status RocksHandles::VerifyTable(const std::string& path) const {

@@ -49,6 +49,10 @@ struct RocksHandles {
   std::string NewLandingPath();
   // Ingests all of the files or none. Their contents replace all that was ingested before.
   Status Ingest(const std::vector<rocksdb::IngestExternalFileArg>& files);
+  // Ends one call of DisableFileDeletions. After the last one, RocksDB removes all obsolete tables.
+  void ResumeFileDeletions() const;
+  // RocksDB removes them by itself after a job or an iterator has ended, but not after a lookup.
+  void RemoveObsoleteTables() const;
   // Reads every block of one table.
   Status VerifyTable(const std::string& path) const;
 

@@ -90,17 +90,21 @@ void TableCatalog::ReadProperties() {
   HF_CHECK(handles_.size() == kPieces + 1);
   // With the lock, the deletion of a table cannot be reported before the table is added.
   const MutexLock lock(files_mutex_);
-  for (size_t family = 0; family < kFamilies; ++family) {
+  for (size_t family = 0; family <= kPieces; ++family) {
     rocksdb::TablePropertiesCollection tables;
     // Whoever needs a table that cannot be read gets the error.
-    database_->GetPropertiesOfAllTables(handles_[family], &tables).PermitUncheckedError();
-    for (const auto& [path, properties] : tables) AddFile(family, path, *properties);
+    if (family != kPieces)
+      database_->GetPropertiesOfAllTables(handles_[family], &tables).PermitUncheckedError();
+    std::unordered_map<uint64_t, TableContents> contents;
+    for (const auto& [path, properties] : tables)
+      contents.emplace(NumberOfTableFile(path), ContentsOfTable(family, *properties));
+    rocksdb::ColumnFamilyMetaData metadata;
+    database_->GetColumnFamilyMetaData(handles_[family], &metadata);
+    for (const rocksdb::LevelMetaData& level : metadata.levels) {
+      for (const rocksdb::SstFileMetaData& table : level.files)
+        AddFile(table.file_number, {table.size, contents[table.file_number]});
+    }
     ++events_[family];
-  }
-  rocksdb::ColumnFamilyMetaData pieces;
-  database_->GetColumnFamilyMetaData(handles_[kPieces], &pieces);
-  for (const rocksdb::LevelMetaData& level : pieces.levels) {
-    for (const rocksdb::SstFileMetaData& table : level.files) files_.try_emplace(table.file_number);
   }
 }
 
@@ -146,11 +150,12 @@ TableCatalog::List TableCatalog::ListFamily(Family family) const {
   for (const rocksdb::LevelMetaData& level : metadata.levels) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
       const auto found = files_.find(file.file_number);
-      const Table table{.number = file.file_number,
-                        .bytes = file.size,
-                        .level = level.level,
-                        .is_compacting = file.being_compacted,
-                        .contents = found != files_.end() ? found->second : TableContents()};
+      const Table table{
+          .number = file.file_number,
+          .bytes = file.size,
+          .level = level.level,
+          .is_compacting = file.being_compacted,
+          .contents = found != files_.end() ? found->second.contents : TableContents()};
       list.tables.push_back(table);
       AddToSum(list.all, table);
       if (&level == &metadata.levels.front()) AddToSum(list.newest, table);
@@ -193,6 +198,11 @@ uint64_t TableCatalog::ReaderBytes() const {
   return reader_bytes_.value;
 }
 
+uint64_t TableCatalog::BytesOfFiles() const {
+  const MutexLock lock(files_mutex_);
+  return bytes_of_files_;
+}
+
 TableContents TableCatalog::ContentsOfFiles() const {
   const MutexLock lock(files_mutex_);
   return contents_of_files_;
@@ -203,19 +213,18 @@ bool TableCatalog::IsFinished(std::string_view name) const {
   return files_.contains(NumberOfTableFile(name));
 }
 
-void TableCatalog::AddFile(size_t family, std::string_view path,
-                           const rocksdb::TableProperties& properties) {
-  const uint64_t number = NumberOfTableFile(path);
-  const TableContents contents = ContentsOfTable(family, properties);
-  if (number == 0 || !files_.emplace(number, contents).second) return;
-  contents_of_files_.Add(contents);
+void TableCatalog::AddFile(uint64_t number, const File& file) {
+  if (number == 0 || !files_.emplace(number, file).second) return;
+  bytes_of_files_ += file.bytes;
+  contents_of_files_.Add(file.contents);
   has_paged_tables_.store(contents_of_files_.paged_tables != 0);
 }
 
 void TableCatalog::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
   if (!info.status.ok() || info.file_size == 0) return;
   const MutexLock lock(files_mutex_);
-  AddFile(IndexOfFamily(info.cf_name), info.file_path, info.table_properties);
+  AddFile(NumberOfTableFile(info.file_path),
+          {info.file_size, ContentsOfTable(IndexOfFamily(info.cf_name), info.table_properties)});
 }
 
 // The table is in use before this is reported, and a compaction may even have removed it.
@@ -224,8 +233,11 @@ void TableCatalog::OnExternalFileIngested(rocksdb::DB* database,
   const size_t family = IndexOfFamily(info.cf_name);
   {
     const MutexLock lock(files_mutex_);
-    if (database->GetEnv()->FileExists(info.internal_file_path).IsNotFound()) return;
-    AddFile(family, info.internal_file_path, info.table_properties);
+    const std::string& path = info.internal_file_path;
+    uint64_t bytes = 0;
+    rocksdb::Env& env = *database->GetEnv();
+    if (!env.GetFileSize(path, &bytes).ok() && env.FileExists(path).IsNotFound()) return;
+    AddFile(NumberOfTableFile(path), {bytes, ContentsOfTable(family, info.table_properties)});
   }
   ++events_[family];
   if (family != kPieces && removed_or_ingested_) removed_or_ingested_();
@@ -235,8 +247,12 @@ void TableCatalog::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info
   {
     const MutexLock lock(files_mutex_);
     const auto removed = files_.extract(NumberOfTableFile(info.file_path));
-    if (removed.empty() || removed.mapped().index_bytes == 0) return;
-    contents_of_files_.Subtract(removed.mapped());
+    if (removed.empty()) return;
+    const File& file = removed.mapped();
+    HF_CHECK(file.bytes <= bytes_of_files_);
+    bytes_of_files_ -= file.bytes;
+    if (file.contents.index_bytes == 0) return;
+    contents_of_files_.Subtract(file.contents);
     has_paged_tables_.store(contents_of_files_.paged_tables != 0);
   }
   if (removed_or_ingested_) removed_or_ingested_();

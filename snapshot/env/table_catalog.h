@@ -89,7 +89,8 @@ class TableCatalog final : public rocksdb::EventListener {
   // It grows whenever a table begins or ceases to be in use.
   uint64_t Version() const;
 
-  // These two also cover the files that are not in use yet, or not any more.
+  // These three also cover the files that are not in use yet, or not any more.
+  uint64_t BytesOfFiles() const HF_EXCLUDES(files_mutex_);
   TableContents ContentsOfFiles() const HF_EXCLUDES(files_mutex_);
   bool HasPagedTables() const { return has_paged_tables_.load(); }
   // Returns true if RocksDB has finished writing the file with this name.
@@ -114,11 +115,15 @@ class TableCatalog final : public rocksdb::EventListener {
     bool IsValid(uint64_t now) const { return stamp == now && Clock::now() < expires; }
   };
 
+  struct File {
+    uint64_t bytes = 0;
+    TableContents contents;
+  };
+
   uint64_t Property(size_t family, const std::string& name) const;
   uint64_t VersionOf(size_t family) const;
   List ListFamily(Family family) const HF_EXCLUDES(files_mutex_);
-  void AddFile(size_t family, std::string_view path, const rocksdb::TableProperties& properties)
-      HF_REQUIRES(files_mutex_);
+  void AddFile(uint64_t number, const File& file) HF_REQUIRES(files_mutex_);
 
   // These three do not change after Attach.
   std::function<void()> removed_or_ingested_;
@@ -137,7 +142,8 @@ class TableCatalog final : public rocksdb::EventListener {
   mutable Cached<uint64_t> reader_bytes_ HF_GUARDED_BY(cache_mutex_);
   mutable Mutex files_mutex_;
   // The keys are the numbers of the files.
-  std::unordered_map<uint64_t, TableContents> files_ HF_GUARDED_BY(files_mutex_);
+  std::unordered_map<uint64_t, File> files_ HF_GUARDED_BY(files_mutex_);
+  uint64_t bytes_of_files_ HF_GUARDED_BY(files_mutex_) = 0;
   TableContents contents_of_files_ HF_GUARDED_BY(files_mutex_);
 };
 

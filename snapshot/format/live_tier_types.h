@@ -144,6 +144,9 @@ struct LiveTierLayout {
   uint64_t largest_table_bytes = 0;
   uint64_t compacting_bytes = 0;  // This is the input of all running compactions.
   uint64_t merge_speed = 0;       // The recent merges of ranges have read so many bytes a second.
+  // These tables are no part of `bytes`. They have been replaced, but RocksDB has not removed
+  // them yet, usually because a reader or another job may use them.
+  uint64_t obsolete_bytes = 0;
 };
 
 }  // namespace holdfast::snapshot

@@ -27,16 +27,6 @@
 namespace holdfast::snapshot {
 namespace {
 
-// RocksDB 7 must be told not to end the pauses of other callers too. RocksDB 9 never does.
-template <typename Database>
-void ResumeFileDeletions(Database& database) {
-  if constexpr (requires { database.EnableFileDeletions(false); }) {
-    database.EnableFileDeletions(false).PermitUncheckedError();
-  } else {
-    database.EnableFileDeletions().PermitUncheckedError();
-  }
-}
-
 rocksdb::ColumnFamilyHandle* HandleOfTable(const TableRepairs::Tier& tier,
                                            const TableFacts& table) {
   return table.family ? tier.rocks.family(*table.family) : tier.piece_family->handle();
@@ -331,7 +321,7 @@ Result<std::vector<std::string>> TableRepairs::NewerKeys(const TableRepair& repa
   } else if (!from_opening_.empty() && from_opening_.front().repair.name == repair.name) {
     keys = from_opening_.front().newer_keys;
   }
-  ResumeFileDeletions(*tier_.rocks.db);
+  tier_.rocks.ResumeFileDeletions();
   return keys;
 }
 

@@ -370,6 +370,7 @@ bool LiveTier::IsFinishedTable(std::string_view name) const {
 
 LiveTierLayout LiveTier::Layout() const {
   LiveTierLayout layout;
+  const uint64_t file_bytes = database_->catalog->BytesOfFiles();
   layout.merge_speed = database_->merge_speed.bytes_per_second();
   layout.spill_bytes = database_->spill->Figures().disk_bytes;
   layout.bytes = layout.unmerged_bytes = layout.spill_bytes;
@@ -403,9 +404,14 @@ LiveTierLayout LiveTier::Layout() const {
   const uint64_t postponed = std::min(left_bytes, database_->piece_cleaner->postponed_bytes());
   layout.unmerged_bytes += unmerged_piece_bytes + postponed;
   layout.tolerated_bytes = left_bytes - postponed;
+  // The files include the tables that the running compactions have finished.
+  const uint64_t needed_bytes = layout.bytes - layout.spill_bytes + layout.compacting_bytes;
+  layout.obsolete_bytes = file_bytes - std::min(file_bytes, needed_bytes);
   HF_CHECK(layout.unmerged_bytes + layout.tolerated_bytes <= layout.bytes);
   return layout;
 }
+
+void LiveTier::RemoveObsoleteTables() { database_->RemoveObsoleteTables(); }
 
 void LiveTier::SetCompactionRate(uint64_t bytes_per_s) {
   database_->limiter->SetLimit(bytes_per_s);

@@ -212,6 +212,8 @@ class LiveTier {
   uint64_t PieceBytesLanded() const;
   uint64_t PieceBytesRead() const;
   LiveTierLayout Layout() const;
+  // Removes the obsolete tables that nothing uses any more. It lists the tier's directory.
+  void RemoveObsoleteTables();
   // Returns true if the file with this name in the tier's directory is a table that will not
   // change.
   bool IsFinishedTable(std::string_view name) const;

@@ -428,10 +428,10 @@ bool DiskLedger::SnapshotDue(bool is_cleaning) const {
   return released > in_.kept + (is_cleaning || IsOverfull() ? urgent : 0);
 }
 
-bool DiskLedger::HasObsoleteTables() const {
-  const DiskUsage& usage = in_.usage;
-  return usage.total >
-         usage.tier + usage.outside + usage.spilled + usage.compacting + workspace_.TableBytes();
+// No snapshot frees a table that a reader uses, so each further job would only add to the files.
+// But writers that wait for the volume are soon refused, and need the jobs at once.
+bool DiskLedger::RemovalPrecedesJob(uint64_t job_bytes) const {
+  return ForJob() < job_bytes && in_.usage.obsolete > workspace_.TableBytes() && !LacksVolume();
 }
 
 bool DiskLedger::SnapshotPrecedesJobs() const {

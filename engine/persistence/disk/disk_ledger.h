@@ -115,8 +115,8 @@ class DiskLedger {
   bool SnapshotDue(bool is_cleaning) const;
   // A snapshot would release more than a table.
   bool SnapshotFreesSpace() const { return in_.usage.outside > in_.kept + workspace_.TableBytes(); }
-  // More than a table of the files is obsolete, and RocksDB has yet to remove it.
-  bool HasObsoleteTables() const;
+  // A job of this size lacks room, and should first wait for the removal of obsolete tables.
+  bool RemovalPrecedesJob(uint64_t job_bytes) const;
   // The writers wait for the volume, and a snapshot would let them go on if no job ran beside it.
   bool SnapshotPrecedesJobs() const;
   // If either of these is true, the older checkpoints of `snapshot-keep` have to go.

@@ -156,6 +156,7 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
   usage.spilled = layout.spill_bytes;
   usage.newest = layout.newest_bytes;
   usage.compacting = layout.compacting_bytes;
+  usage.obsolete = layout.obsolete_bytes;
   usage.merge_speed = layout.merge_speed;
   usage.largest_table = layout.largest_table_bytes;
   return usage;

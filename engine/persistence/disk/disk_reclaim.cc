@@ -141,6 +141,7 @@ void DiskReclaim::Loop() {
       requests = requests_;
       requested_ = requests_ > requests_served_;
     }
+    if (tier_ != nullptr) RemoveLeftoverTables();
     Round round = requested_ ? Round::kThorough
                              : DueRound(limit_.Ledger(), reclaimer ? &*reclaimer : nullptr);
     if (round == Round::kNone && reclaimer) {
@@ -336,21 +337,32 @@ Status DiskReclaim::ReleaseCheckpoints(const std::function<bool(const DiskLedger
   return {};
 }
 
-// A reader or another job may still use the tables that the last jobs have replaced. Until they
-// are removed, no snapshot frees them, and each further job would only add to the files. On a tight
-// volume, failed writes may leave files that no wait removes, and refused writers need the jobs.
+// Readers and other jobs keep obsolete tables only briefly. The wait is bounded all the same,
+// because one of them may be waiting for a slow disk. Each attempt lists all files.
 DiskLedger DiskReclaim::MeasureForJob(uint64_t wanted_bytes) {
-  constexpr std::chrono::milliseconds kPause{10};
   constexpr std::chrono::seconds kLongestWait{1};
+  constexpr std::chrono::milliseconds kLongestPause{64};
   const Steady::time_point deadline = Steady::now() + kLongestWait;
-  while (true) {
+  limit_.meter().Measure();
+  std::chrono::milliseconds pause{0};
+  while (limit_.Ledger().RemovalPrecedesJob(wanted_bytes) && !stop_.load() &&
+         Steady::now() < deadline) {
+    std::this_thread::sleep_for(pause);
+    pause = std::min(2 * pause + std::chrono::milliseconds(1), kLongestPause);
+    tier_->live_tier().RemoveObsoleteTables();
     limit_.meter().Measure();
-    const DiskLedger ledger = limit_.Ledger();
-    if (ledger.IsTight() || ledger.ForJob() >= wanted_bytes || !ledger.HasObsoleteTables() ||
-        stop_.load() || Steady::now() >= deadline)
-      return ledger;
-    std::this_thread::sleep_for(kPause);
   }
+  return limit_.Ledger();
+}
+
+// Without a further job or snapshot, obsolete tables would stay, and could keep writes refused.
+void DiskReclaim::RemoveLeftoverTables() {
+  constexpr std::chrono::seconds kPause{1};
+  const DiskLedger ledger = limit_.Ledger();
+  if (ledger.usage().obsolete == 0 || !ledger.ExceedsAnyLimit() || Steady::now() < next_removal_)
+    return;
+  tier_->live_tier().RemoveObsoleteTables();
+  next_removal_ = Steady::now() + kPause;
 }
 
 // A step is tried even if it may not fit, because its output can be far smaller than its input.

@@ -95,6 +95,7 @@ class DiskReclaim {
   Status SnapshotForJob(uint64_t wanted_bytes);
   Status ReleaseCheckpoints(const std::function<bool(const DiskLedger&)>& lacks_room);
   DiskLedger MeasureForJob(uint64_t wanted_bytes);
+  void RemoveLeftoverTables();
   Result<uint64_t> MakeRoom(uint64_t wanted_bytes);
   Result<uint64_t> MakeRoomWithoutLoan(uint64_t wanted_bytes);
   Result<uint64_t> PrepareStep(uint64_t wanted_bytes);
@@ -119,6 +120,7 @@ class DiskReclaim {
 
   // These belong to the thread.
   Steady::time_point next_attempt_;
+  Steady::time_point next_removal_;
   std::optional<State> attempted_;
   bool lacked_room_ = false;  // The last round failed for that reason.
   bool requested_ = false;    // COMPACT is waiting for the running round.

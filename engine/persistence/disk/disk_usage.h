@@ -32,6 +32,7 @@ struct DiskUsage {
   uint64_t pending = 0;        // The next snapshot or log rewrite writes about so much.
   uint64_t spilled = 0;        // This part of `tier` is the spill log, which a flush copies.
   uint64_t compacting = 0;     // The running compactions write at most so much.
+  uint64_t obsolete = 0;       // This part of `total` is tables that RocksDB has yet to remove.
   uint64_t largest_table = 0;  // This is the size of the largest table of the live tier.
   uint64_t merge_speed = 0;    // The recent merges have read so many bytes a second.
   uint64_t preallocated = 0;   // These zeros lie ahead of the log, and are not part of `total`.

@@ -31,7 +31,18 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     fault_ = std::move(fault);
   }
   void Heal() { Fail({}); }
+  // Unlike a fault, `work` runs without the lock, so it may wait for other calls.
+  void BeforeNextRead(std::function<void()> work) {
+    const std::lock_guard lock(mutex_);
+    before_read_ = std::move(work);
+  }
   IOStatus Ask(DiskCall call, const std::string& path, uint64_t at = 0) const {
+    std::function<void()> work;
+    if (call == DiskCall::kRead) {
+      const std::lock_guard lock(mutex_);
+      work.swap(before_read_);
+    }
+    if (work) work();
     const std::lock_guard lock(mutex_);
     return fault_ ? fault_(call, path, at) : IOStatus::OK();
   }
@@ -113,7 +124,8 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   };
 
   mutable std::mutex mutex_;
-  Fault fault_;  // under mutex_
+  Fault fault_;                                // under mutex_
+  mutable std::function<void()> before_read_;  // The mutex protects it too.
 };
 
 inline rocksdb::IOStatus BadSector(const std::string& path) {

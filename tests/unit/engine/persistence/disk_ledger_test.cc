@@ -298,15 +298,43 @@ TEST(DiskLedger, DeletionsLeaveWritersTheirRoomOnAVolumeUnlessTheDataNearlyFills
   EXPECT_EQ(DiskLedger(database).ForDeletions(), unhindered);
 }
 
-TEST(DiskLedger, TheOutputOfJobsAndFlushesIsNotObsolete) {
-  Inputs cache = CacheOfSteps(900, 10);
-  EXPECT_FALSE(DiskLedger(cache).HasObsoleteTables());
-  cache.usage.total += 80 * kPart;
-  EXPECT_TRUE(DiskLedger(cache).HasObsoleteTables());
-  cache.usage.compacting = 50 * kPart;
-  EXPECT_TRUE(DiskLedger(cache).HasObsoleteTables());
-  cache.usage.spilled = 30 * kPart;
-  EXPECT_FALSE(DiskLedger(cache).HasObsoleteTables());
+// Each deletion changes many pages, and no job finds room to free anything.
+TEST(DiskLedger, DeletionsLeaveRoomForTheSnapshotThatAppliesThem) {
+  Inputs database = OnVolume(30, 0);
+  database.can_reclaim = false;
+  for (int measurement = 0; measurement < 50; ++measurement) {
+    database.usage.pending += DiskLedger(database).ForDeletions();
+    ASSERT_LT(database.usage.pending, database.usage.Available()) << measurement;
+  }
+}
+
+Inputs WithObsoleteTables(Inputs inputs, uint64_t bytes) {
+  inputs.usage.total += bytes;
+  inputs.usage.obsolete = bytes;
+  return inputs;
+}
+
+TEST(DiskLedger, OnlyAJobThatLacksRoomWaitsForObsoleteTables) {
+  const DiskLedger cache(WithObsoleteTables(CacheOfSteps(900, 10), 60 * kPart));
+  ASSERT_GT(cache.ForJob(), 0U);
+  EXPECT_FALSE(cache.RemovalPrecedesJob(cache.ForJob()));
+  EXPECT_TRUE(cache.RemovalPrecedesJob(cache.ForJob() + 1));
+  // No wait removes the other files of the tier.
+  Inputs with_other_files = WithObsoleteTables(CacheOfSteps(900, 10), kMb);
+  with_other_files.usage.total += 100 * kPart;
+  EXPECT_FALSE(DiskLedger(with_other_files).RemovalPrecedesJob(30 * kPart));
+}
+
+TEST(DiskLedger, AJobWaitsForObsoleteTablesOnATightVolumeUnlessWritersWaitForThatVolume) {
+  Inputs cache = WithObsoleteTables(OnVolume(900, 600, /*drops=*/true), 100 * kMb);
+  cache.max_disk = 1000 * kMb;
+  ASSERT_TRUE(DiskLedger(cache).IsTight());
+  EXPECT_TRUE(DiskLedger(cache).RemovalPrecedesJob(30 * kMb));
+  Inputs database = WithObsoleteTables(OnVolume(900, 0), 100 * kMb);
+  database.usage.reserve /= 4;
+  const DiskLedger full(database);
+  ASSERT_TRUE(full.LacksVolume());
+  EXPECT_FALSE(full.RemovalPrecedesJob(full.ForJob() + 1));
 }
 
 TEST(DiskLedger, JobsWaitForASnapshotThatLetsTheWritersOfAFullVolumeGoOn) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <thread>
 
 #include "snapshot/compaction/table_sizing.h"
 #include "snapshot/env/table_catalog.h"
@@ -40,6 +41,7 @@ class ManyTablesTest : public TableDamageTest {
     EXPECT_EQ(list->bottom.bytes, bottom_bytes);
     EXPECT_EQ(list->compacting_bytes, 0U);
     EXPECT_EQ(catalog().DiskBytes(kRows), bytes);
+    EXPECT_EQ(catalog().BytesOfFiles(), bytes);
     EXPECT_EQ(catalog().Of(kRows), list) << "The tables were listed again without a change.";
   }
   uint64_t TablesOpened() const {
@@ -73,6 +75,22 @@ TEST_F(ManyTablesTest, TheCatalogFollowsEveryKindOfChange) {
   ExpectCatalogIsCurrent();
   EXPECT_EQ(catalog().ContentsOfFiles().resident_bytes, 0U);
   EXPECT_EQ(catalog().ReaderBytes(), memory_without_tables);
+}
+
+TEST_F(ManyTablesTest, ATableThatALookupHasOutlivedStaysUntilItsRemovalIsAskedFor) {
+  const Entries rows = MakeEntries(kRows, 100);
+  const TableFacts table = Ingest(kRows, rows);
+  rocksdb::DB& db = *database_->db;
+  disk_->BeforeNextRead([&] {
+    std::jthread([&] {
+      EXPECT_TRUE(db.CompactFiles({}, database_->family(kRows), {table.name}, kBottomLevel).ok());
+    }).join();
+  });
+  std::string value;
+  EXPECT_TRUE(db.Get({}, database_->family(kRows), rows.begin()->first, &value).ok());
+  ASSERT_EQ(catalog().BytesOfFiles(), catalog().DiskBytes(kRows) + table.bytes);
+  database_->RemoveObsoleteTables();
+  ExpectCatalogIsCurrent();
 }
 
 TEST_F(ManyTablesTest, TheCatalogKnowsTheInputOfARunningCompaction) {

@@ -109,7 +109,7 @@ void Paging::Note(const KeyHandle& key, Entry& entry) {
   Recount(object);
   if (WriteIfShrunk(key, entry)) [[likely]]
     return;
-  key.shard->residency->postponed().insert(
+  key.shard->residency->shrunk().insert(
       {keyspace_.space(key.database), key.ref.hash, std::string(key.name())});
 }
 
@@ -117,13 +117,9 @@ void Paging::Note(const KeyHandle& key, Entry& entry) {
 bool Paging::WriteIfShrunk(const KeyHandle& key, Entry& entry) {
   const Collection* object = entry.object();
   if (object == nullptr || object->listing == nullptr) return true;
-  Listing& listing = ListingOf(*object);
-  if (!listing.HasShrunk(*object) || !entry.Has(memtable::kDirty) || entry.ticket() != 0)
-    return true;
-  const uint64_t written_items = listing.written_items;
-  if (keyspace_.write_back().QueueWrite(key, entry, /*evict=*/false)) return true;
-  listing.written_items = written_items;
-  return false;
+  const bool is_due =
+      ListingOf(*object).HasShrunk(*object) && entry.Has(memtable::kDirty) && entry.ticket() == 0;
+  return !is_due || keyspace_.write_back().QueueWrite(key, entry, /*evict=*/false);
 }
 
 void Paging::Back(const KeyHandle& key, Entry& entry) {
@@ -158,8 +154,13 @@ std::shared_ptr<const memtable::CollectionImage> Paging::ImageOf(Collection& obj
   image->unstored_bytes = UnstoredBytesOf(object, kMostCountedBytes);
   image->next_number = object.pages.hold()->source().NextNumber();
   image->listing = object.listing;
-  ListingOf(object).written_items = object.pages.items();
   return image;
+}
+
+void Paging::NoteQueued(const Entry& entry) {
+  const Collection* object = entry.object();
+  if (object != nullptr && object->listing != nullptr)
+    ListingOf(*object).written_items = object->pages.items();
 }
 
 void Paging::Landed(Collection& object, const memtable::CollectionImage& image) {

@@ -67,6 +67,8 @@ class Paging {
            object.pages.items() <= kMostRowBytes - memtable::kRunHeaderBytes;
   }
   static std::shared_ptr<const memtable::CollectionImage> ImageOf(memtable::Collection& object);
+  // An image of the entry as it is now has been queued for the tier.
+  static void NoteQueued(const memtable::Entry& entry);
   // N6: a write of the key that now has this collection has landed.
   static void Landed(memtable::Collection& object, const memtable::CollectionImage& image);
   // Whether the entry may become clean: its collection needs no further write.

@@ -114,6 +114,8 @@ class ShardResidency {
 
   // Keys whose delete, or return to the tier, found no room in the queue. They may have changed.
   SpacedNames& postponed() { return postponed_; }
+  // The same for the write of a collection that has shrunk (Paging::WriteIfShrunk).
+  SpacedNames& shrunk() { return shrunk_; }
 
   std::shared_ptr<ColdKeyFlag> cold_key_flag;  // all shards share it; using it needs no lock
 
@@ -144,6 +146,7 @@ class ShardResidency {
   };
   std::unordered_map<PieceName, PieceSlot, HashOfPieceName> pieces_;
   SpacedNames postponed_;
+  SpacedNames shrunk_;
   std::vector<CutCorrection> cut_corrections_;
   std::optional<std::unordered_set<memtable::KeyOrder, HashOfOrder>> watch_;
   uint32_t queued_ = 0;

@@ -80,6 +80,7 @@ bool WriteBack::QueueWrite(const KeyHandle& key, Entry& entry, bool evict, uint6
   entry.set_ticket(item.ticket);
   entry.Mark(memtable::kCold, true);
   entry.Mark(memtable::kEpoch, shard.epoch);  // a snapshot need not visit it any more
+  Paging::NoteQueued(entry);
   keyspace_.cold_store()->Queue(std::move(item));
   return true;
 }
@@ -102,13 +103,26 @@ void WriteBack::QueuePostponed(Shard& shard) {
                            !shard.residency->Pinned(first->space, key.ref);
       if (returns && !entry->Has(memtable::kDirty)) {
         DropClean(key, entry);
-      } else if (deleted || returns) {
-        if (!QueueWrite(key, *entry, returns)) return;
-      } else if (idle && !keyspace_.paging().WriteIfShrunk(key, *entry)) {
+      } else if ((deleted || returns) && !QueueWrite(key, *entry, returns)) {
         return;
       }
     }
     postponed.erase(first);
+  }
+  QueueShrunk(shard);
+}
+
+void WriteBack::QueueShrunk(Shard& shard) {
+  SpacedNames& shrunk = shard.residency->shrunk();
+  for (int looked = 0; looked < kMostPostponed && !shrunk.empty(); ++looked) {
+    const auto first = shrunk.begin();
+    const int database = keyspace_.DatabaseOf(first->space);
+    if (const Table* table = database >= 0 ? shard.table(database) : nullptr) {
+      const KeyHandle key = keyspace_.Handle(database, first->name);
+      Entry* entry = table->Find(key.ref);
+      if (entry != nullptr && !keyspace_.paging().WriteIfShrunk(key, *entry)) return;
+    }
+    shrunk.erase(first);
   }
 }
 
@@ -125,6 +139,7 @@ void WriteBack::QueueImage(const KeyHandle& key, Entry& entry, bool changes) {
     item.ticket = shard.residency->Queued();
     entry.set_ticket(item.ticket);
   }
+  Paging::NoteQueued(entry);
   keyspace_.cold_store()->Queue(std::move(item));
 }
 

@@ -53,6 +53,7 @@ class WriteBack {
  private:
   ColdItem ItemOf(const KeyHandle& key, const memtable::Entry& entry,
                   memtable::Entry::Scratch& scratch) const;
+  void QueueShrunk(Shard& shard);
   void ProbedLocked(Shard& shard, const ColdProbed& probed);
   void LandedLocked(Shard& shard, const ColdLanded& item, const KeyHandle& key);
 

@@ -199,13 +199,17 @@ void PageTree::OwnNodes(Place& place) {
   }
 }
 
-// N2: the page is about to change. If it is shared, a copy takes its place later.
-void PageTree::Own(Place& place) {
+CountedBlock* PageTree::OwnPath(Place& place) {
   OwnNodes(place);
   Child& leaf = At(place, place.levels_ - 1);
   if (leaf.cold()) [[unlikely]]
     BringIn(leaf, 0);
-  const auto& page = *static_cast<const CountedBlock*>(leaf.below);
+  return static_cast<CountedBlock*>(leaf.below);
+}
+
+// N2: the page is about to change. If it is shared, a copy takes its place later.
+void PageTree::Own(Place& place) {
+  const CountedBlock& page = *OwnPath(place);
   if (page.Shared() || PieceMark(page).number() == 0) [[likely]]
     return;
   CountChange(page);
@@ -281,6 +285,8 @@ char* PageTree::Overwrite(Place& place) {
     Close(place, page);
   }
   HF_DCHECK(!page->Shared());
+  // Own has left the mark if another thread gave up its share only after that check.
+  PieceMark(*page).Clear();
   return page->data();
 }
 
@@ -290,6 +296,21 @@ void PageTree::RecountAbove(Place& place, size_t level) {
 }
 
 void PageTree::InsertAfter(Place place, uint64_t key, CountedBlock* page) {
+  CountChange(*page);
+  Attach(place, key, page);
+}
+
+// The page that only moves keeps its mark, so the tier does not write it again.
+void PageTree::InsertBefore(Place place, uint64_t key, CountedBlock* page) {
+  HF_CHECK(place);
+  CountChange(*page);
+  CountedBlock* moved = OwnPath(place);
+  totals_.bytes -= moved->AllocatedBytes();
+  Close(place, page);
+  Attach(place, key, moved);
+}
+
+void PageTree::Attach(Place& place, uint64_t key, CountedBlock* page) {
   Child added{.key = key, .items = ItemsOfPage(page->view()), .below = page};
   totals_ += TotalsOf(added, 0);
   if (empty()) {

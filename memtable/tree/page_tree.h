@@ -84,8 +84,8 @@ class PageTree {
   TreeWindow* window() const { return window_; }
   // Whether the tier has the tree as it is now.
   bool IsStored() const { return empty() || PieceMark(RootNode()).landed(); }
-  // Returns the size of the pages that the tier has to write again because of the changes since the
-  // last call. A page counts at its first change after it was written or captured.
+  // Returns the size of the pages that the tier has to write because of the changes since the last
+  // call. A page counts when it is added, and at its first change after it was written or captured.
   uint64_t TakeChangedBytes() { return std::exchange(changed_bytes_, 0); }
   const Child& root() const { return root_; }
   uint8_t height() const { return static_cast<uint8_t>(empty() ? 0 : RootNode().level + 1); }
@@ -155,6 +155,8 @@ class PageTree {
   char* Overwrite(Place& place);
   // Takes over one reference of the page. Into an empty tree with any place.
   void InsertAfter(Place place, uint64_t key, CountedBlock* page);
+  // The new page takes the place and its key, and the page that was there follows it with `key`.
+  void InsertBefore(Place place, uint64_t key, CountedBlock* page);
   void Append(uint64_t key, CountedBlock* page) { InsertAfter(Last(), key, page); }
   // What belonged to the page belongs to the one before it from then on; to the next, if it was the
   // first.
@@ -248,6 +250,8 @@ class PageTree {
   Node* NewNode(uint8_t level, size_t children);
   void FreeShell(Node* node);
   void Own(Place& place);
+  CountedBlock* OwnPath(Place& place);
+  void Attach(Place& place, uint64_t key, CountedBlock* page);
   void OwnNodes(Place& place);
   void OwnNode(Child& child);
   void Unshare(Child& child);

@@ -186,14 +186,9 @@ void SettlePage(PageTree& tree, const PageOrder& order, PageTree::Place place, s
   if (run.size() < kThinPageBytes) JoinNext(tree, place);
 }
 
-// A tree only inserts behind a page: to come before it the new one takes its place.
 void InsertBeside(PageTree& tree, PageTree::Place place, Side side, uint64_t key,
                   CountedBlock* page) {
-  if (side == Side::kBefore) {
-    CountedBlock* moved = tree.Open(place);
-    tree.Close(place, page);
-    page = moved;
-  }
+  if (side == Side::kBefore) return tree.InsertBefore(place, key, page);
   tree.InsertAfter(place, key, page);
 }
 

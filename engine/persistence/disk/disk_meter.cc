@@ -58,6 +58,19 @@ bool SharesVolumeWithTier(const DiskUsage& usage) {
   return usage.free_for_tier == DiskUsage::kUnlimited;
 }
 
+void AddTierLayout(DiskUsage& usage, const snapshot::LiveTierLayout& layout) {
+  usage.tier = layout.bytes;
+  usage.unmerged = layout.unmerged_bytes;
+  usage.large_keys = layout.piece_bytes - layout.string_bytes + layout.long_value_bytes;
+  usage.strings = layout.string_bytes;
+  usage.spilled = layout.spill_bytes;
+  usage.newest = layout.newest_bytes;
+  usage.compacting = layout.compacting_bytes;
+  usage.obsolete = layout.obsolete_bytes;
+  usage.merge_speed = layout.merge_speed;
+  usage.largest_table = layout.largest_table_bytes;
+}
+
 }  // namespace
 
 // A large collection is dirty as a whole although only its changed pages are written, so the log
@@ -148,17 +161,7 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles(const aof::Manifest& manifest,
     usage.outside = std::min(usage.outside, stats.current_bytes);
     return usage;
   }
-  const snapshot::LiveTierLayout layout = directory_.tier()->live_tier().Layout();
-  usage.tier = layout.bytes;
-  usage.unmerged = layout.unmerged_bytes;
-  usage.large_keys = layout.piece_bytes - layout.string_bytes + layout.long_value_bytes;
-  usage.strings = layout.string_bytes;
-  usage.spilled = layout.spill_bytes;
-  usage.newest = layout.newest_bytes;
-  usage.compacting = layout.compacting_bytes;
-  usage.obsolete = layout.obsolete_bytes;
-  usage.merge_speed = layout.merge_speed;
-  usage.largest_table = layout.largest_table_bytes;
+  AddTierLayout(usage, directory_.tier()->live_tier().Layout());
   return usage;
 }
 

@@ -54,6 +54,23 @@ TEST_F(PendingBytesTest, APopChangesAPageOfTheIndexForEachMember) {
   ExpectEstimateFor("ZREMRANGEBYRANK key 0 100");
 }
 
+TEST_F(PendingBytesTest, TheRemovalOfALongRangeRebuildsTheIndex) {
+  FillAndSave("ZADD key {0} {0}");
+  ExpectEstimateFor("ZREMRANGEBYRANK key 0 3000");
+}
+
+TEST_F(PendingBytesTest, APageThatOnlyMovesIsNeitherCountedNorWritten) {
+  Run("RPUSH key " + Noise(2'000'000));
+  ASSERT_EQ(Run("SAVE"), "OK");
+  const snapshot::LiveTier& tier = store_->store().cold_tier()->live_tier();
+  const uint64_t before = tier.PieceBytesLanded();
+  ASSERT_GT(before, 1'000'000U);
+  ASSERT_EQ(Run("LPUSH key short"), "2");
+  EXPECT_LT(PendingBytes(), 100'000U);
+  ASSERT_EQ(Run("SAVE"), "OK");
+  EXPECT_LT(tier.PieceBytesLanded() - before, 100'000U);
+}
+
 TEST_F(PendingBytesTest, SoDoesEachFieldThatACommandOverwrites) {
   FillAndSave("HSET key {} ");
   std::string command = "HSET key";

@@ -37,6 +37,8 @@ Status HttpServer::Listen() {
   if (uses_tls_) {
     HF_TRY_STATUS(NamingParameter("metrics-tls", tls_.Load()));
     tls_.WatchFiles();
+    subscriptions_.push_back(config_.AfterChange(
+        {"tls-auto-reload-interval"}, [this](const config::Config&) { tls_.WatchFiles(); }));
     subscriptions_.push_back(server::OnTlsChange(config_, [this](const config::Config&) {
       return RefuseChange(tls_.Load(), "Unable to update TLS configuration. Check server logs.");
     }));

@@ -187,6 +187,8 @@ void Server::FollowConfig() {
   }));
   subscriptions_.push_back(OnTlsChange(
       config_, [this](const config::Config&) { return RefuseIfFailed(kNoTls, tls_->Load()); }));
+  subscriptions_.push_back(config_.AfterChange(
+      {"tls-auto-reload-interval"}, [this](const config::Config&) { tls_->WatchFiles(); }));
 }
 
 // The reason goes to the log, as clients know these texts.

@@ -80,24 +80,36 @@ std::unique_ptr<tls::Channel> TlsDoor::Meet(int fd) const {
   return context_ == nullptr ? nullptr : std::make_unique<tls::Channel>(context_, fd);
 }
 
-// Looked at each second if only to learn that the parameter has changed: no file is touched then.
 void TlsDoor::WatchFiles() {
-  constexpr int64_t kNotWatched = 1;
+  asio::post(timer_.get_executor(), [this] { ScheduleCheck(); });
+}
+
+void TlsDoor::ScheduleCheck() {
+  timer_.cancel();
   const int64_t pause_s = config_.Integer("tls-auto-reload-interval");
-  timer_.expires_after(std::chrono::seconds(pause_s == 0 ? kNotWatched : pause_s));
-  timer_.async_wait([this, pause_s](asio::error_code cancelled) {
-    if (cancelled) return;
-    if (pause_s == 0) return WatchFiles();
-    const Status started = StartThread(reader_, [this] {
-      NameThisThread("tls-files");
-      LoadIfReplaced();
-      asio::post(timer_.get_executor(), [this] { WatchFiles(); });
-    });
-    if (started) return;
-    logger_.Write(LogLevel::kWarning,
-                  "the TLS files will not be reloaded automatically: " + started.error().message);
-    WatchFiles();
+  if (pause_s == 0) return;
+  timer_.expires_after(std::chrono::seconds(pause_s));
+  timer_.async_wait([this](asio::error_code cancelled) {
+    if (!cancelled) StartCheck();
   });
+}
+
+// A check that is still running schedules the next one when it ends.
+void TlsDoor::StartCheck() {
+  if (checking_) return;
+  const Status started = StartThread(reader_, [this] {
+    NameThisThread("tls-files");
+    LoadIfReplaced();
+    asio::post(timer_.get_executor(), [this] {
+      checking_ = false;
+      ScheduleCheck();
+    });
+  });
+  checking_ = started.has_value();
+  if (checking_) return;
+  logger_.Write(LogLevel::kWarning,
+                "the TLS files will not be reloaded automatically: " + started.error().message);
+  ScheduleCheck();
 }
 
 // Certificate and key are replaced one after the other, or get their owner last: until all fits, it

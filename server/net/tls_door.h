@@ -48,12 +48,15 @@ class TlsDoor {
   Status Prepare();
   // Returns null if no port uses TLS any more.
   std::unique_ptr<tls::Channel> Meet(int fd) const;
-  // On the context's thread: from now on.
+  // Starts the checks for replaced files. Any thread may call it, and must call it again after a
+  // change of `tls-auto-reload-interval`.
   void WatchFiles();
 
  private:
   bool IsWanted() const;
   void Take(std::shared_ptr<const tls::Context> context);
+  void ScheduleCheck();
+  void StartCheck();
   void LoadIfReplaced();
 
   const config::Config& config_;
@@ -61,6 +64,7 @@ class TlsDoor {
   const Port port_;
   const std::shared_ptr<KeptTlsRules> kept_;
   asio::steady_timer timer_;
+  bool checking_ = false;     // Only the context's thread uses it and the timer.
   std::string last_failure_;  // of LoadIfReplaced
   std::mutex loading_;        // what is read last is what stays; guards files_
   std::string files_;         // as they were when they were loaded

@@ -243,6 +243,24 @@ def reach(setup, stop, failures):
         failures.append(failed)
 
 
+def shown_name(setup):
+    with setup.connect() as client:
+        subject = client.socket.getpeercert()["subject"]
+    return dict(pair for part in subject for pair in part)["commonName"]
+
+
+def case_changed_interval(setup, _):
+    """A new interval applies at once, whether the checks were off or had a long pause."""
+    for first in (0, 86400):
+        with setup.server("--tls-auto-reload-interval", first) as server, server.connect() as admin:
+            name = "renewed-after-%d" % first
+            for new, old in zip(setup.authority.sign("next", common_name=name), setup.files):
+                os.replace(new, old)
+            expect("the old certificate is shown", shown_name(setup) != name)
+            admin.must("CONFIG", "SET", "tls-auto-reload-interval", 1)
+            eventually("%s is shown" % name, lambda name=name: shown_name(setup) == name)
+
+
 def case_renewal(setup, _):
     """Certificates are replaced under load: by CONFIG SET, and by themselves where that is asked
     for. Nobody is disconnected or refused, and half a renewal changes nothing."""
@@ -253,9 +271,7 @@ def case_renewal(setup, _):
             thread.start()
 
         def shows(name):
-            with setup.connect() as client:
-                subject = client.socket.getpeercert()["subject"]
-            return dict(pair for part in subject for pair in part)["commonName"] == name
+            return shown_name(setup) == name
 
         try:
             for by_itself in (False, True) * 2:
@@ -444,7 +460,7 @@ def case_ports(setup, _):
 CASES = [case_clients, case_authorities, case_names, case_users, case_renewal, case_refusals,
          case_saved_files, case_cut_records, case_half_open, case_silent_end,
          case_waiting, case_ports, case_hashed_folder, case_last_hash_name, case_list_of_folders,
-         case_without_effect]
+         case_without_effect, case_changed_interval]
 
 
 OPTIONS = [option("--handshakes", type=int, default=1000, help="that stop half-way")]

@@ -127,6 +127,11 @@ size_t ExpireCycle::Delete(BackgroundWriter& writer, keyspace::Shard& shard, Due
 }
 
 size_t ExpireCycle::LocalRound(BackgroundWriter& writer) {
+  for (keyspace::Shard& shard : core_.keyspace().shards()) {
+    shard.lock.Lock();
+    core_.keyspace().write_back().QueuePostponed(shard);
+    shard.lock.Unlock();
+  }
   const int64_t until_ns = core_.clock().MonotonicNs() + kRoundBudgetNs;
   size_t handled = 0;
   LocalExpiries::Deadline after;

@@ -130,21 +130,34 @@ TEST_F(ShrunkCollectionTest, ItsPiecesAreSweptWithoutASnapshotOrAnEviction) {
   EXPECT_EQ(Run("LINDEX list 0"), fmt::format("{:010000}", 290));
 }
 
-using PostponedWriteTest = ColdGroupsTest;
+class PostponedWriteTest : public ColdGroupsTest {
+ protected:
+  // Trims a list while the tier takes no writes.
+  void SetUp() override {
+    Open("allkeys-lru");
+    const std::string item = Noise(10'000);
+    for (int i = 0; i < 300; ++i) Run("RPUSH list " + item);
+    Spill();
+    ASSERT_GT(PieceBytes(), 2'000'000U);
+    keyspace::WriteBack& write_back = store_->store().keyspace().write_back();
+    write_back.HoldNewWrites();
+    EXPECT_EQ(Run("LTRIM list -10 -1"), "OK");
+    write_back.ReleaseNewWrites();
+  }
+  uint64_t PieceBytes() { return store_->store().cold_tier()->live_tier().Layout().piece_bytes; }
+  void ExpectThatTheSpaceReturns() {
+    ASSERT_EQ(Run("DEBUG SET-ACTIVE-EXPIRE 1"), "OK");
+    EXPECT_TRUE(Eventually([this] { return PieceBytes() < 500'000; }));
+  }
+};
 
 TEST_F(PostponedWriteTest, AShrunkCollectionIsWrittenWithoutAnotherChange) {
-  Open("allkeys-lru");
-  ASSERT_EQ(Run("DEBUG SET-ACTIVE-EXPIRE 1"), "OK");
-  const std::string item = Noise(10'000);
-  for (int i = 0; i < 300; ++i) Run("RPUSH list " + item);
-  Spill();
-  const snapshot::LiveTier& tier = store_->store().cold_tier()->live_tier();
-  ASSERT_GT(tier.Layout().piece_bytes, 2'000'000U);
-  keyspace::WriteBack& write_back = store_->store().keyspace().write_back();
-  write_back.HoldNewWrites();
-  EXPECT_EQ(Run("LTRIM list -10 -1"), "OK");
-  write_back.ReleaseNewWrites();
-  EXPECT_TRUE(Eventually([&] { return tier.Layout().piece_bytes < 500'000; }));
+  ExpectThatTheSpaceReturns();
+}
+
+TEST_F(PostponedWriteTest, AReplicaWritesItsShrunkCollectionsToo) {
+  ASSERT_EQ(Run("REPLICAOF 127.0.0.1 0"), "OK");  // Nothing can listen on port 0.
+  ExpectThatTheSpaceReturns();
 }
 
 class ColdCollectionLimitTest : public TierFixture<aof::PosixFileSystem> {

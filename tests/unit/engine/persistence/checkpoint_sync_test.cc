@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <set>
 #include <string>
 
@@ -74,6 +75,21 @@ TEST_F(CheckpointSyncTest, ACopyOfADurableTableIsSynced) {
   HookedDisk::Copy(durable, copy);
   const auto sync = [&] { EXPECT_TRUE(snapshot::SyncCheckpoint(disk_, copy, durable).value()); };
   EXPECT_EQ(TablesSyncedBy(sync), tables);
+}
+
+TEST_F(CheckpointSyncTest, OnlyAFailedSyncMakesTheTablesUntrusted) {
+  const auto sync = [this] { return snapshot::SyncCheckpoint(disk_, folder_); };
+  std::filesystem::create_symlink("missing", folder_ + "/1.sst");
+  EXPECT_FALSE(sync().has_value()) << "a failed open says nothing about the tables";
+
+  std::ofstream(folder_ + "/missing") << "table";
+  disk_.set_hook([](sim::Call, const std::string&) -> Status {
+    return MakeError(ErrorCode::kIoError, "the sync failed");
+  });
+  const Result<Status> synced = sync();
+  ASSERT_TRUE(synced.has_value()) << synced.error().message;
+  ASSERT_FALSE(synced->has_value());
+  EXPECT_EQ(synced->error().message, "the sync failed");
 }
 
 }  // namespace

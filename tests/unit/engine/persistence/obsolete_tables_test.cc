@@ -63,8 +63,8 @@ class ObsoleteTablesTest : public ColdGroupsTest {
 
 // A job may go on after a second, so a slow machine checks less, but cannot fail.
 TEST_F(ObsoleteTablesTest, JobsWithoutRoomWaitForTheReader) {
-  CompactBesideReader([this] {
-    const Steady::time_point started = Steady::now();
+  const Steady::time_point started = Steady::now();
+  CompactBesideReader([this, started] {
     while (true) {
       const uint64_t obsolete = ObsoleteBytes();
       if (Steady::now() - started >= std::chrono::milliseconds(900)) break;

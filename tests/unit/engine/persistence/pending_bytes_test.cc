@@ -71,7 +71,7 @@ TEST_F(PendingBytesTest, APageThatOnlyMovesIsNeitherCountedNorWritten) {
   EXPECT_LT(tier.PieceBytesLanded() - before, 100'000U);
 }
 
-TEST_F(PendingBytesTest, SoDoesEachFieldThatACommandOverwrites) {
+TEST_F(PendingBytesTest, EachOverwrittenFieldChangesAPage) {
   FillAndSave("HSET key {} ");
   std::string command = "HSET key";
   for (int n = 0; n < 100; ++n) command += fmt::format(" {} short", n);

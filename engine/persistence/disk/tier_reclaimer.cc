@@ -195,7 +195,7 @@ Status TierReclaimer::LandDeletions(const std::function<Status()>& step) {
       keyspace::LockedShards locks(keyspace);
       locks.LockOne(*shard);
       keyspace.write_back().QueuePostponed(*shard);
-      return shard->residency->postponed().empty();
+      return shard->residency->postponed().empty() && shard->residency->shrunk().empty();
     });
     HF_TRY_STATUS(tier_.WaitUntilLanded());
   }

@@ -54,6 +54,7 @@ class ColdTreeFiller {
     const memtable::CollectionImage image{.pages = tree_, .second = {}};
     while (!HF_TRY(tier_.LandPieces(image))) continue;
     HF_CHECK(tree_.IsStored() && tree_.hold()->has_floor());
+    tree_.TakeChangedBytes();  // The disk limit must not wait for these pages again.
     added_bytes_ = 0;
     has_landed_ = true;
     return {};

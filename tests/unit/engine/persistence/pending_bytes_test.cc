@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "engine/persistence/disk/disk_meter.h"
+#include "engine/persistence/replay/collection_builder.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/tier/cold_tier.h"
 #include "tests/sim/eventually.h"
@@ -76,6 +78,28 @@ TEST_F(PendingBytesTest, EachOverwrittenFieldChangesAPage) {
   std::string command = "HSET key";
   for (int n = 0; n < 100; ++n) command += fmt::format(" {} short", n);
   ExpectEstimateFor(command);
+}
+
+TEST_F(PendingBytesTest, ACollectionThatWasBuiltInTheTierHasNothingLeftToWrite) {
+  const CollectionBuild build{.type = memtable::ValueType::kSortedSet,
+                              .seed = store_->store().keyspace().seed(),
+                              .landing_bytes = 100'000,
+                              .proceed = [] { return Status(); }};
+  constexpr uint64_t kSortBytes = 16 << 20;  // A sort of this size needs no file.
+  SortedElements elements(build.type, build.seed, ExternalSort(nullptr, kSortBytes));
+  const std::string noise = Noise(400);
+  for (int n = 0; n < 1000; ++n) {
+    const std::string score = std::to_string(n);
+    const std::string member = score + noise;
+    const std::string_view command[] = {"ZADD", "key", score, member};
+    ASSERT_TRUE(elements.AddCommand(command).value());
+  }
+  ExternalSort by_score(nullptr, kSortBytes);
+  const auto built = BuildCollection(*store_->store().cold_tier(), build, elements, by_score);
+  ASSERT_TRUE(built.has_value());
+  EXPECT_EQ((*built)->pages.items(), 1000U);
+  EXPECT_EQ((*built)->pages.TakeChangedBytes(), 0U);
+  EXPECT_EQ((*built)->second.TakeChangedBytes(), 0U);
 }
 
 }  // namespace

@@ -243,7 +243,7 @@ def reach(setup, stop, failures):
         failures.append(failed)
 
 
-def shown_name(setup):
+def current_name(setup):
     with setup.connect() as client:
         subject = client.socket.getpeercert()["subject"]
     return dict(pair for part in subject for pair in part)["commonName"]
@@ -256,9 +256,9 @@ def case_changed_interval(setup, _):
             name = "renewed-after-%d" % first
             for new, old in zip(setup.authority.sign("next", common_name=name), setup.files):
                 os.replace(new, old)
-            expect("the old certificate is shown", shown_name(setup) != name)
+            expect("the old certificate is shown", current_name(setup) != name)
             admin.must("CONFIG", "SET", "tls-auto-reload-interval", 1)
-            eventually("%s is shown" % name, lambda name=name: shown_name(setup) == name)
+            eventually("%s is shown" % name, lambda name=name: current_name(setup) == name)
 
 
 def case_renewal(setup, _):
@@ -271,7 +271,7 @@ def case_renewal(setup, _):
             thread.start()
 
         def shows(name):
-            return shown_name(setup) == name
+            return current_name(setup) == name
 
         try:
             for by_itself in (False, True) * 2:

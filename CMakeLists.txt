@@ -3,7 +3,7 @@
 # the targets and the options.
 cmake_minimum_required(VERSION 3.25)
 set(parent_version "${CMAKE_PROJECT_VERSION}")  # for cmake/subproject.cmake
-project(holdfast VERSION 0.6.0 LANGUAGES CXX)
+project(holdfast VERSION 0.7.0 LANGUAGES CXX)
 
 option(HOLDFAST_PROGRAMS "build holdfast-server and aof-check" ${PROJECT_IS_TOP_LEVEL})
 option(HOLDFAST_LISTEN "build holdfast::server and hf_listen, which need Asio" ON)

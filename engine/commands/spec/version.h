@@ -8,6 +8,6 @@
 namespace holdfast::commands {
 
 inline constexpr std::string_view kCompatibleVersion = "7.4.0";
-inline constexpr std::string_view kHoldfastVersion = "0.6.0";
+inline constexpr std::string_view kHoldfastVersion = "0.7.0";
 
 }  // namespace holdfast::commands

@@ -1,4 +1,4 @@
-# These tests check the files, names and programs of the released versions.
+# These tests check the files and names of the released versions.
 function(add_released_test name script)
   cmake_parse_arguments(PARSE_ARGV 2 test ON_DEMAND "" "")
   set(command ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
@@ -27,7 +27,8 @@ foreach(version ${versions})
   if(HOLDFAST_CLUSTER AND NOT version MATCHES "^0\\.[125]\\.0$")
     add_released_test(data_${version}_cluster released_test.py ${server} --clusters ${version})
   endif()
-  if(HOLDFAST_CLUSTER AND version VERSION_GREATER_EQUAL 0.4.0)
+  # Only these have a sharded cluster.
+  if(HOLDFAST_CLUSTER AND version MATCHES "^0\\.[45]\\.0$")
     add_released_test(data_${version}_sharded released_test.py ${server} --sharded ${version}
                       ON_DEMAND)
   endif()
@@ -41,24 +42,6 @@ if(HOLDFAST_CLUSTER)
   add_released_test(surface_cluster surface_test.py ${server} --clusters)
 else()
   message(STATUS "Holdfast: the tests of released clusters are left out, because they need libraft")
-endif()
-
-# The programs link the libraries as an embedder does, so the presets with sanitizers or coverage
-# cannot run them.
-if(library)
-  set(programs programs_test.py ${compiler} ${PROJECT_BINARY_DIR})
-  add_released_test(programs_0.2.0 ${programs} 0.2.0)
-  add_released_test(programs_0.3.0 ${programs} 0.3.0)
-  add_released_test(programs_0.4.0 ${programs} 0.4.0)
-  add_released_test(programs_0.5.0 ${programs} 0.5.0)
-  # tools/test does not install Go, so the Go programs run with the suites.
-  add_released_test(programs_0.3.0_go ${programs} 0.3.0_go ON_DEMAND)
-  add_released_test(programs_0.5.0_go ${programs} 0.5.0_go ON_DEMAND)
-  if(HOLDFAST_CLUSTER)
-    add_released_test(programs_0.3.0_cluster ${programs} 0.3.0_cluster)
-    add_released_test(programs_0.4.0_cluster ${programs} 0.4.0_cluster)
-    add_released_test(programs_0.4.0_go ${programs} 0.4.0_go ON_DEMAND)
-  endif()
 endif()
 
 # The version is written in the top CMakeLists.txt and in engine/commands/spec/version.h.

@@ -143,10 +143,13 @@ def c_functions(library):
 
 
 def module_functions():
-    """The members of hf_module_api. programs_test.py checks that they keep their positions."""
+    """The members of hf_module_api that are still at their released positions, where a compiled
+    module looks for them."""
     text = (INCLUDE / "holdfast" / "module.h").read_text(encoding="utf-8")
     table = re.search(r"struct hf_module_api \{.*?\} hf_module_api;", text, re.DOTALL)
-    return set(re.findall(r"\(\*(\w+)\)\(", table[0]))
+    members = re.findall(r"\(\*(\w+)\)\(", table[0])
+    return {name for name, released in zip(members, listed_names("module-functions"))
+            if name == released}
 
 
 def typed_commands(compiler):

@@ -84,7 +84,7 @@ FIXED = {"busy-reply-threshold": 3_600_000, "enable-debug-command": "yes"}
 NO_TIER = {"eviction-action": "drop", "maxmemory": 0, "appendonly": "yes", "max-disk": 0}
 
 # With --released, the test leaves these out, because the last release does not have them.
-UNRELEASED = ("max-disk-admission",)
+UNRELEASED = ()
 
 
 def as_released(settings):

@@ -171,7 +171,6 @@ void ScriptRun::RunSubject(const Subject& subject, const commands::ScriptCall& c
   needs_standby_ = !subject.is_slow;
   if (must_move_) return;
   may_repeat_ = MayRepeat(subject);
-  has_removed_ = false;
   caller_ = {.name = ScriptName(subject), .is_counted = false};
   const bool declares = (flags & script::kUndeclared) == 0;
   read_only_ = call.read_only || (declares && (flags & script::kNoWrites) != 0);
@@ -238,17 +237,23 @@ script::Host::Permission ScriptRun::Check(std::span<const std::string_view> args
                                                                      : Permission::kDenied;
 }
 
+// There is no undo, so a script or a transaction that has changed data runs to its end. A store
+// that refuses even deletions lacks more than room, and stays closed to all writes.
+bool ScriptRun::MayExceedDiskLimit() const {
+  return admission_.refusal_to_delete.empty() &&
+         thread_.stats.counters().changes.value() != changes_at_start_;
+}
+
 std::string ScriptRun::RefusalToWrite(const CommandEntry& entry) const {
   if (read_only_ && (entry.Has(commands::kWrite) || entry.Has(commands::kMayReplicate)))
     return "ERR Write commands are not allowed from read-only scripts.";
   if (!entry.Has(commands::kWrite)) return {};
-  // What it has removed would be lost if it could not write it again, or elsewhere.
-  if (has_removed_) return {};
   const std::string& refusal = entry.Has(commands::kDenyOom) ? admission_.refusal_to_add
                                : entry.Has(commands::kFrees) ? admission_.refusal_to_delete
                                                              : admission_.refusal_to_write;
+  if (!refusal.empty() && !MayExceedDiskLimit()) return refusal;
   // What it has begun it may end, even without memory, as in Redis.
-  if (!refusal.empty() || has_written_) return refusal;
+  if (has_written_) return {};
   const bool grows = entry.Has(commands::kDenyOom) && !allows_oom_;
   return grows ? admission_.memory_full : std::string();
 }
@@ -320,10 +325,7 @@ bool ScriptRun::Call(std::span<const std::string_view> args, ReplySink& reply) n
     if (entry->Has(commands::kWrite)) scheduler_.HasWritten();
     if (scheduler_.Killed()) return false;  // in that moment
   }
-  const uint64_t changes = thread_.stats.counters().changes.value();
   must_move_ = runner_.RunStep(*inside_, *entry, args, reply) == Outcome::kParked;
-  if (thread_.stats.counters().changes.value() != changes)
-    has_removed_ |= entry->Has(commands::kFrees);
   return !must_move_;
 }
 
@@ -334,7 +336,7 @@ void ScriptRun::CallAdded(commands::CommandContext& ctx) {
   if (calls_inside_ != 0) return added.Run(ctx, *this);
   if (LeaveToOthers()) return;
   read_only_ = !ctx.entry.Has(commands::kWrite);
-  allows_oom_ = may_repeat_ = has_removed_ = false;
+  allows_oom_ = may_repeat_ = false;
   caller_ = {.name = ctx.entry.spec->name, .is_counted = false};
   inside_.emplace();
   commands::ActFor(session_, *inside_);

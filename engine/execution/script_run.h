@@ -33,7 +33,8 @@ class ScriptRun final : public commands::Scripts, private script::Host {
         scheduler_(thread.execution.script_scheduler()),
         session_(session),
         admission_(admission),
-        holds_clients_(holds_clients) {}
+        holds_clients_(holds_clients),
+        changes_at_start_(thread.stats.counters().changes.value()) {}
   // Nothing was replied or changed: that takes longer than others can wait for this thread.
   bool must_move() const { return must_move_; }
   // The script is fast enough for an I/O thread, but cannot be aborted whenever it has to block.
@@ -86,6 +87,7 @@ class ScriptRun final : public commands::Scripts, private script::Host {
   std::string RefusalOfFlags(script::Flags flags, bool read_only) const;
   std::string RefusalOf(const commands::CommandEntry* entry,
                         std::span<const std::string_view> args);
+  bool MayExceedDiskLimit() const;
   std::string RefusalToWrite(const commands::CommandEntry& entry) const;
   void NoteDenial(const commands::CommandEntry& entry, std::span<const std::string_view> args,
                   const acl::Verdict& verdict);
@@ -102,6 +104,7 @@ class ScriptRun final : public commands::Scripts, private script::Host {
   commands::Session& session_;
   const ScriptAdmission& admission_;
   const bool holds_clients_;
+  const uint64_t changes_at_start_;
   std::optional<commands::Session> inside_;  // in whose name the commands of the script run
   SlotGate::Caller caller_;
   bool read_only_ = false;
@@ -111,7 +114,6 @@ class ScriptRun final : public commands::Scripts, private script::Host {
   bool must_move_ = false;
   bool needs_standby_ = false;
   bool compiles_ = false;
-  bool has_removed_ = false;       // keys or items, in this run of a script
   int calls_inside_ = 0;           // of added commands, by scripts and by each other
   std::vector<LoggedLine> lines_;  // of a run that may begin anew, and log them again
 };

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -51,7 +52,8 @@ class ScriptsWithoutDiskSpace : public testing::TestWithParam<std::string> {
   }
   void FillDisk() {
     if (GetParam() == "MAXDISK") {
-      ASSERT_EQ(Run("CONFIG SET max-disk 1"), "OK");
+      std::ofstream(folder_ / "appendonlydir" / "ballast") << std::string(2 << 20, 'x');
+      ASSERT_EQ(Run("CONFIG SET max-disk 1mb"), "OK");
     } else {
       small_.set_capacity(0);
     }
@@ -114,6 +116,24 @@ TEST_P(ScriptsWithoutDiskSpace, AScriptThatMovesItemsLosesNone) {
   EXPECT_EQ(Eval("redis.call('DEL', 'a') return redis.call('SET', 'a', 'new')"), "OK");
   EXPECT_THAT(Eval("redis.call('LPOP', 'absent') return redis.call('RPUSH', 'active', 'x')"),
               StartsWith(GetParam()));
+}
+
+TEST_P(ScriptsWithoutDiskSpace, WhatHasChangedAnythingRunsToItsEnd) {
+  FillDisk();
+  const std::string push = "return redis.call('RPUSH', 'orders', 'x')";
+  // A full volume refuses the first step, and the limit refuses neither.
+  const bool is_limit = GetParam() == "MAXDISK";
+  for (const std::string first : {"'RENAME', 'a', 'order'", "'EXPIRE', 'b', 1000"}) {
+    const std::string reply = Eval("redis.call(" + first + ") " + push);
+    EXPECT_EQ(reply.starts_with(GetParam()), !is_limit) << reply;
+  }
+  EXPECT_EQ(Run("LLEN orders"), is_limit ? "2" : "0");
+  EXPECT_EQ(Run("EXISTS order"), is_limit ? "1" : "0");
+  Run("MULTI");
+  Run("LPOP jobs");
+  Run({"EVAL", push, "0"});
+  EXPECT_EQ(Run("EXEC"), is_limit ? "1,3" : "1,1");
+  EXPECT_THAT(Eval(push), StartsWith(GetParam()));
 }
 
 INSTANTIATE_TEST_SUITE_P(Each, ScriptsWithoutDiskSpace, testing::Values("MAXDISK", "MISCONF"));

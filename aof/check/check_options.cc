@@ -56,18 +56,20 @@ exported, but it is never changed.
                              exact if the clock was set back.
   --restore DIR              Write the data to the new or empty data directory DIR.
   --match PATTERN            With --export, write only the keys that match the glob-style pattern,
-                             as commands that replace these keys in a running server. The option
-                             can be repeated. It reads and verifies only what these keys need.
+                             and no functions. The option can be repeated. It reads and verifies
+                             only what these keys need.
   --match-db N               With --match, write only keys of database N.
   --keep-expired             With --match, also write the keys and hash fields that have expired
                              since, without their expiration time.
   --truncate-to-timestamp T  Remove everything written after the time T from PATH, after asking for
                              confirmation. With --restore, --export or --export-rdb, the output
                              ends at T instead, and PATH is not changed.
-  --export FILE              Write the data to one plain RESP file that Redis can load.
+  --export FILE              Write the data as commands that replace each key and function. Redis
+                             can load FILE as its AOF, and redis-cli --pipe sends it to a server. A
+                             log is replayed in a temporary directory next to FILE, which needs
+                             room for the data.
   --export-rdb FILE          Write the data to an RDB file (a dump.rdb) that Redis 7.0 or later and
-                             Valkey can load. A log is replayed in a temporary directory next to
-                             FILE, which needs room for the data.
+                             Valkey can load. It needs the same room.
   --rdb-format FORMAT        The format of that file if hash fields have expiration times: redis
                              (the default), which needs Redis 7.4 or later, or valkey, which needs
                              Valkey 9 or later.
@@ -189,14 +191,10 @@ Status CheckCombination(const CheckOptions& options) {
     return WrongUsage("--match-db needs --match");
   if (options.keep_expired && options.patterns.empty())
     return WrongUsage("--keep-expired needs --match; use --match '*' for all keys");
-  if (options.fix && options.restores())
-    return WrongUsage("--fix cannot be used together with a restore");
+  if (options.fix && options.exports())
+    return WrongUsage("--fix cannot be used together with a restore or an export");
   if (options.fix && options.truncate_to_timestamp) {
     return WrongUsage("--fix and --truncate-to-timestamp cannot be used together");
-  }
-  if (options.exports() && options.fix) {
-    return WrongUsage(fmt::format("{} cannot be used together with --fix",
-                                  options.export_rdb ? "--export-rdb" : "--export"));
   }
   if (options.skip_damaged && !options.exports())
     return WrongUsage("--skip-damaged needs --export or --export-rdb");

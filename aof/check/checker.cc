@@ -71,9 +71,9 @@ class Checker {
     if (tools_.workspace != nullptr && !target_.location.checkpoint)
       HF_TRY_STATUS(tools_.workspace->Pin(target_.location));
     LogReadOptions read{.first_frame = target_.first_frame, .open_preamble = tools_.preambles};
-    // Another server may well load an export with commands that this one does not have.
-    const bool exports_commands = options_.exports() && !options_.export_rdb;
-    if (!exports_commands && !options_.truncate_to_timestamp) read.screen = tools_.screen;
+    // A restored directory and selected keys do not need every command to be applied here.
+    const bool needs_all_commands = !options_.export_directory && options_.patterns.empty();
+    if (needs_all_commands && !options_.truncate_to_timestamp) read.screen = tools_.screen;
     read.stop = StopOfPlan();
     reader_ = std::make_unique<LogReader>(fs_, target_.location.sources, read);
     sink_.SetLog(target_.location, *reader_);

@@ -51,12 +51,14 @@ struct CheckOptions {
   bool json = false;
   std::string path;
 
-  KeySelection selection(UnixMs now_ms) const { return {patterns, match_database, now_ms}; }
+  KeySelection selection(UnixMs now_ms) const {
+    return {patterns.empty() ? std::vector<std::string>{"*"} : patterns, match_database, now_ms};
+  }
   // Such a restore verifies only what it reads, unless it meets damage.
   bool verifies_selection() const { return !patterns.empty() && !stats; }
   bool exports() const { return !export_path.empty(); }
   // These exports work on pinned files, and verify only the files that they need.
-  bool restores() const { return at || export_directory || !patterns.empty(); }
+  bool restores() const { return at || (exports() && !export_rdb); }
   // Together with an export, --truncate-to-timestamp shortens the export instead of the files.
   bool changes_files() const { return fix || (truncate_to_timestamp && !exports()); }
   // A repair or an export is the next step already, so only a plain check begins with advice.
@@ -106,7 +108,7 @@ struct StoreTools {
   SyncTracker* sync_tracker = nullptr;            // Without it, every data set counts as whole.
   NodeOpener open_node = {};                      // Without it, the directory of a node is refused.
   CheckpointRepair* checkpoint_repair = nullptr;  // Without it, no checkpoint is repaired.
-  LogReplay* replay = nullptr;                    // Without it, restores are refused.
+  LogReplay* replay = nullptr;                    // Without it, --restore and --export fail.
   // It removes the commands that the server would skip, before a batch is exported.
   std::function<void(LogBatch&)> skip_commands = {};
 };

@@ -4,8 +4,6 @@
 
 #include "aof/check/check_report.h"
 #include "aof/check/time_text.h"
-#include "aof/format/manifest.h"
-#include "aof/read/map_commands.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -13,8 +11,6 @@ namespace {
 
 constexpr std::string_view kIncompleteFinding =
     "the data is incomplete, because a full synchronization with a primary was being loaded";
-// This layer cannot include snapshot/checkpoint/map_file.h, which defines the file.
-constexpr std::string_view kNameOfMapFile = "MAP";
 
 }  // namespace
 
@@ -36,32 +32,12 @@ DataSink::DataSink(FileSystem& fs, const CheckOptions& options, CheckConsole& co
 
 Status DataSink::Begin() {
   statistics_ = {};
-  checkpoint_is_incomplete_ = has_slot_map_ = has_commands_ = false;
+  checkpoint_is_incomplete_ = has_commands_ = false;
   if (sync_tracker_ != nullptr) HF_TRY_STATUS(sync_tracker_->StartFrom(""));
   if (rdb_export_ != nullptr)
     return rdb_export_->Begin(options_.export_path, options_.valkey_format);
-  if (options_.export_directory || !options_.patterns.empty()) {
-    restore_.emplace(options_, console_, tools_);
-    return {};
-  }
-  exporter_.reset();  // This removes what it has written.
-  if (options_.exports()) exporter_ = HF_TRY(LogExporter::Create(fs_, options_.export_path));
+  if (options_.exports()) restore_.emplace(options_, console_, tools_);
   return {};
-}
-
-Status DataSink::Row(const CheckpointRow& row) {
-  HF_TRY_STATUS(statistics_.Row(row));
-  row_database_ = row.database;
-  if (exporter_ == nullptr || row.type != "string") return {};
-  return exporter_->AddString(row.database, row.key, row.payload_bytes, row.expiry_ms);
-}
-
-Status DataSink::Piece(std::string_view piece) {
-  return exporter_ == nullptr ? Status() : exporter_->AddPiece(piece);
-}
-
-Status DataSink::Command(std::span<const std::string_view> args) {
-  return exporter_ == nullptr ? Status() : exporter_->AddCommand(row_database_, args);
 }
 
 Result<RowStatistics> DataSink::EndOfCheckpoint(const std::string& path) {
@@ -71,8 +47,6 @@ Result<RowStatistics> DataSink::EndOfCheckpoint(const std::string& path) {
   if (rdb_export_ != nullptr) rdb_export_->StartFrom(readable);
   if (sync_tracker_ != nullptr) HF_TRY_STATUS(sync_tracker_->StartFrom(readable));
   checkpoint_is_incomplete_ = IsIncomplete();
-  if (exporter_ != nullptr) has_slot_map_ = HF_TRY(fs_.Exists(JoinPath(readable, kNameOfMapFile)));
-  row_database_ = 0;
   return std::exchange(statistics_, {});
 }
 
@@ -81,15 +55,9 @@ void DataSink::SetLog(const LogLocation& location, const LogReader& reader) {
 }
 
 Status DataSink::Add(const LogBatch& batch, const std::string& file) {
-  HF_CHECK(exporter_ == nullptr || rdb_export_ == nullptr);
   has_commands_ = true;
   if (sync_tracker_ != nullptr) sync_tracker_->Observe(batch);
   if (restore_) return restore_->Add(batch, file);
-  if (exporter_ != nullptr) {
-    for (const LogCommand& command : batch.commands)
-      has_slot_map_ |= IsMapCommand(batch.Args(command));
-    return exporter_->Add(batch);
-  }
   if (rdb_export_ == nullptr || checkpoint_is_incomplete_) return {};
   return rdb_export_->Add(batch, file);
 }
@@ -130,16 +98,15 @@ Status DataSink::Finish(bool damaged) {
       console_.PrintError(fmt::format("warning: {}", kIncompleteFinding));
     return {};
   }
-  HF_CHECK(restore_ || (exporter_ != nullptr) != (rdb_export_ != nullptr));
+  HF_CHECK(restore_.has_value() != (rdb_export_ != nullptr));
   if (damaged) {
     if (!options_.json) console_.Print("nothing was exported");
-    exporter_.reset();
     return {};
   }
   HF_CHECK(!IsIncomplete());
   if (const auto until_ms = options_.until_ms(); until_ms && options_.restores())
     PrintRemark(console_, options_, "the requested time is " + ExactTimeText(*until_ms));
-  if (options_.at && options_.patterns.empty()) {
+  if (options_.at && (options_.export_directory || options_.export_rdb)) {
     PrintRemark(console_, options_,
                 "a server does not load the keys that have expired since then; to get them back, "
                 "export them with --match '*' --keep-expired");
@@ -148,17 +115,7 @@ Status DataSink::Finish(bool damaged) {
     PrintRemark(console_, options_, HF_TRY(restore_->Finish()));
     return {};
   }
-  if (exporter_ != nullptr) {
-    HF_TRY_STATUS(exporter_->Finish());
-    PrintRemark(console_, options_,
-                "load this file only into an empty server, because it repeats the writes; to put "
-                "keys back into a server that has data, export them with --match '*'");
-    if (has_slot_map_) {
-      console_.PrintError(
-          "warning: the data comes from a sharded cluster, and may include outdated keys of slots "
-          "that other groups own; --export-rdb leaves those out");
-    }
-  } else if (rdb_export_ != nullptr && HF_TRY(rdb_export_->Finish())) {
+  if (HF_TRY(rdb_export_->Finish())) {
     PrintRemark(
         console_, options_,
         options_.valkey_format

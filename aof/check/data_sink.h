@@ -5,8 +5,6 @@
 // The checker owns it, and one thread uses it. An unfinished export leaves no file.
 #pragma once
 
-#include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,7 +13,6 @@
 
 #include "aof/check/checker.h"
 #include "aof/check/checkpoint_check.h"
-#include "aof/check/log_export.h"
 #include "aof/check/restore_output.h"
 
 namespace holdfast::aof {
@@ -31,10 +28,11 @@ class DataSink final : public CheckpointVisitor {
   // Starts, or discards what it has received and starts again.
   Status Begin();
 
-  bool NeedsValues() const override { return exporter_ != nullptr; }
-  Status Row(const CheckpointRow& row) override;
-  Status Piece(std::string_view piece) override;
-  Status Command(std::span<const std::string_view> args) override;
+  // The exports read the values later, from the result of the replay.
+  bool NeedsValues() const override { return false; }
+  Status Row(const CheckpointRow& row) override { return statistics_.Row(row); }
+  Status Piece(std::string_view /*piece*/) override { return {}; }
+  Status Command(std::span<const std::string_view> /*args*/) override { return {}; }
   // All rows have come from the verified checkpoint in `path`. Returns their statistics.
   Result<RowStatistics> EndOfCheckpoint(const std::string& path);
 
@@ -42,7 +40,7 @@ class DataSink final : public CheckpointVisitor {
   void SetLog(const LogLocation& location, const LogReader& reader);
   // `file` is the path of the batch's source, for messages.
   Status Add(const LogBatch& batch, const std::string& file);
-  // The source has been read without damage. This writes the selected keys or the RDB file, which
+  // The source has been read without damage. This writes the keys or the RDB file, which
   // may find further damage, but the output gets its name only in Finish.
   Status EndOfSource();
   // Returns whether EndOfSource has failed while it worked on files of its own, which a running
@@ -58,16 +56,13 @@ class DataSink final : public CheckpointVisitor {
   const CheckOptions& options_;
   CheckConsole& console_;
   const CheckTools& tools_;
-  std::optional<RestoreOutput> restore_;  // It writes a directory, or selected keys.
+  std::optional<RestoreOutput> restore_;  // It writes a directory, or keys as commands.
   RdbExport* const rdb_export_;           // It is null unless an RDB file is to be written.
   SyncTracker* const sync_tracker_;
-  std::unique_ptr<LogExporter> exporter_;  // It is null unless commands are to be written.
   // An RDB file is made by a store, and no store imports a checkpoint with incomplete data.
   bool checkpoint_is_incomplete_ = false;
-  bool has_slot_map_ = false;  // The data comes from one group of a sharded cluster.
   bool has_commands_ = false;
   bool has_failed_by_itself_ = false;
-  uint32_t row_database_ = 0;
   RowStatistics statistics_;
 };
 

@@ -34,6 +34,14 @@ bool KeyExport::HasExpiredSince(UnixMs expiry_ms) const {
   return expiry_.restored_ms < expiry_ms && expiry_ms <= expiry_.now_ms;
 }
 
+Status KeyExport::AddLibraries(std::span<const std::string> codes) {
+  for (const std::string& code : codes) {
+    const std::string_view load[] = {"FUNCTION", "LOAD", "REPLACE", code};
+    HF_TRY_STATUS(out_.AddCommand(database_, load));
+  }
+  return {};
+}
+
 Status KeyExport::Row(const CheckpointRow& row) {
   HF_CHECK(bytes_to_append_ == 0);
   const bool has_expired = row.expiry_ms && HasExpiredSince(*row.expiry_ms);

@@ -32,6 +32,9 @@ class KeyExport final : public CheckpointVisitor {
 
   KeyExport(LogExporter& out, const Expiry& expiry) : out_(out), expiry_(expiry) {}
 
+  // Writes commands that replace the function libraries of the same names.
+  Status AddLibraries(std::span<const std::string> codes);
+
   Status Row(const CheckpointRow& row) override;
   Status Piece(std::string_view piece) override;
   Status Command(std::span<const std::string_view> args) override;

@@ -5,7 +5,6 @@
 #include "aof/format/field_time_limit.h"
 #include "aof/format/manifest.h"
 #include "aof/format/request_parser.h"
-#include "aof/read/map_commands.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -36,22 +35,6 @@ LogExporter::LogExporter(FileSystem& fs, std::string path, std::unique_ptr<File>
 
 LogExporter::~LogExporter() {
   if (!finished_) static_cast<void>(fs_.Unlink(TemporaryPath(path_)));
-}
-
-Status LogExporter::Add(const LogBatch& batch) {
-  HF_CHECK(!finished_ && string_bytes_left_ == 0);
-  for (const LogGroup& group : batch.groups) {
-    const bool transaction = group.command_count > 1;
-    if (!transaction && IsMapCommand(batch.Args(batch.Commands(group).front()))) continue;
-    if (transaction) Append(pending_, {"MULTI"});
-    for (const LogCommand& command : batch.Commands(group)) {
-      Select(command.database);
-      AppendRequestForRedis(pending_, batch.Args(command));
-    }
-    if (transaction) Append(pending_, {"EXEC"});
-    if (pending_.size() >= kFlushBytes) HF_TRY_STATUS(Flush());
-  }
-  return {};
 }
 
 // SET key value [PXAT ms]

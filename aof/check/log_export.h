@@ -1,4 +1,4 @@
-// Writes groups as one plain RESP file with SELECTs, which any Redis loads. Owned by whoever
+// Writes commands as one plain RESP file with SELECTs, which any Redis loads. Owned by whoever
 // exports, one thread. The file appears under its name, durable, when Finish succeeds; until then,
 // and after an error, there is only <path>.temp, which the destructor removes.
 #pragma once
@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 
-#include "aof/read/log_batch.h"
 #include "holdfast/clock.h"
 #include "holdfast/file_system.h"
 
@@ -24,12 +23,10 @@ class LogExporter {
   LogExporter(const LogExporter&) = delete;
   LogExporter& operator=(const LogExporter&) = delete;
 
-  Status Add(const LogBatch& batch);
   // A string of `bytes` bytes, which come in pieces then, before anything else is added.
   Status AddString(uint32_t database, std::string_view key, uint64_t bytes,
                    std::optional<UnixMs> expiry_ms);
   Status AddPiece(std::string_view piece);
-  // One by itself.
   Status AddCommand(uint32_t database, std::span<const std::string_view> args);
   Status Finish();
 

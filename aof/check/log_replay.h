@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "aof/check/checkpoint_source.h"
 #include "aof/check/key_selection.h"
@@ -38,6 +39,8 @@ class LogReplay {
   virtual Status ReadOwnKeys(const std::string& checkpoint, const KeySelection& selection,
                              CheckpointVisitor& visitor,
                              const CheckpointSource::Progress& progress) = 0;
+  // Returns the source code of each function library of a checkpoint.
+  virtual Result<std::vector<std::string>> ReadLibraries(const std::string& checkpoint) = 0;
   // Makes a synced copy of a checkpoint, with hard links where that is possible.
   virtual Status CopyCheckpoint(FileSystem& files, const std::string& from, const std::string& to,
                                 const CheckpointSource::Progress& progress) = 0;

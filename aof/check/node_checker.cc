@@ -245,7 +245,7 @@ Status NodeChecker::ReadEntries(uint64_t first, const NodeHistory& history) {
 
 Result<bool> NodeChecker::TakeBatch(LogBatch& batch) {
   HF_CHECK(batch.source < summary_.states.size());
-  // Another server may well load an export with commands that this one does not have.
+  // The replay of an export refuses the commands that it needs and cannot apply.
   const bool supported = options_.exports() || HF_TRY(Screen(batch));
   report_.Count(batch, false);
   summary_.states[batch.source].groups += batch.groups.size();

@@ -55,8 +55,8 @@ RestoreOutput::RestoreOutput(const CheckOptions& options, CheckConsole& console,
       open_checkpoint_(tools.checkpoints),
       workspace_(*tools.workspace),
       replay_(*tools.store.replay) {
-  HF_CHECK(options.export_directory == options.patterns.empty());
-  if (!options.export_directory) replay_.Select(options.selection(0));
+  HF_CHECK(!options.export_directory || options.patterns.empty());
+  if (!options.patterns.empty()) replay_.Select(options.selection(0));
   StartFrom("");
 }
 
@@ -98,6 +98,8 @@ Status RestoreOutput::EndOfSource() {
   HF_CHECK(!checkpoint_.empty());
   key_file_ = HF_TRY(LogExporter::Create(workspace_.files(), options_.export_path));
   KeyExport keys(*key_file_, {restored_ms, now_ms, options_.keep_expired});
+  if (options_.patterns.empty())
+    HF_TRY_STATUS(keys.AddLibraries(HF_TRY(replay_.ReadLibraries(checkpoint_))));
   console_.BeginStep("Exporting the keys");
   HF_TRY_STATUS(replay_.ReadOwnKeys(checkpoint_, options_.selection(restored_ms), keys,
                                     console_.ProgressCallback()));
@@ -112,7 +114,7 @@ Result<std::string> RestoreOutput::Finish() {
 Result<std::string> RestoreOutput::PublishKeys() {
   HF_CHECK(key_file_ != nullptr);
   const std::string expired = ExpiredSinceText(counts_, options_.keep_expired);
-  if (counts_.keys == 0) {
+  if (counts_.keys == 0 && !options_.patterns.empty()) {
     return MakeError(
         ErrorCode::kNotFound,
         "nothing was exported: " + (expired.empty() ? "no key matched at that time" : expired));

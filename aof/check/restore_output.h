@@ -1,9 +1,9 @@
-// Writes the result of aof-check --restore or --match.
+// Writes the result of aof-check --restore or --export.
 //
 // A restored directory gets the source's checkpoint and a prefix of its log, so it is the same kind
 // of store, and may have the commands of modules. Only a log without a manifest, such as that of a
-// node, is replayed for it. Selected keys always need the replay, because commands such as RENAME
-// and SWAPDB make them depend on other keys.
+// node, is replayed for it. An export always needs the replay. A copy of the log would repeat
+// writes such as INCR in a server that has data, and would show the values that were deleted.
 //
 // The DataSink owns it, and one thread uses it. The output appears only when it is complete.
 #pragma once

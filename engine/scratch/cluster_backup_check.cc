@@ -18,7 +18,6 @@
 #include "engine/scratch/scratch_replay.h"
 #include "engine/support/printable.h"
 #include "snapshot/checkpoint/checkpoint.h"
-#include "snapshot/checkpoint/library_file.h"
 
 namespace holdfast {
 namespace {
@@ -66,18 +65,9 @@ int VerifyBackupParts(ClusterBackup& backup, const aof::CheckOptions& options, P
 }
 
 Status ExportPartsAsCommands(FileSystem& files, std::span<const std::string> checkpoints,
-                             aof::CheckOptions options, aof::CheckConsole& console) {
+                             const aof::CheckOptions& options, aof::CheckConsole& console) {
   const auto out = HF_TRY(aof::LogExporter::Create(files, options.export_path));
   const bool selects_keys = !options.patterns.empty();
-  if (!selects_keys) {
-    options.patterns = {"*"};
-    const auto metadata = HF_TRY(snapshot::ReadCheckpoint(files, checkpoints.front()));
-    const auto codes = HF_TRY(snapshot::ReadLibraries(files, checkpoints.front(), metadata));
-    for (const std::string& code : codes) {
-      const std::string_view load[] = {"FUNCTION", "LOAD", "REPLACE", code};
-      HF_TRY_STATUS(out->AddCommand(0, load));
-    }
-  }
   UnixMs backup_ms = INT64_MAX;
   for (const std::string& checkpoint : checkpoints) {
     const auto metadata =
@@ -87,6 +77,8 @@ Status ExportPartsAsCommands(FileSystem& files, std::span<const std::string> che
   const aof::KeySelection selection = options.selection(backup_ms);
   aof::KeyExport keys(*out, {backup_ms, aof::PresentUnixMs(), options.keep_expired});
   ScratchReplay reader(files, /*in_place=*/false);
+  if (!selects_keys)
+    HF_TRY_STATUS(keys.AddLibraries(HF_TRY(reader.ReadLibraries(checkpoints.front()))));
   for (size_t i = 0; i < checkpoints.size(); ++i) {
     console.BeginStep(fmt::format("Exporting part {} of {}", i + 1, checkpoints.size()));
     HF_TRY_STATUS(reader.ReadOwnKeys(checkpoints[i], selection, keys, console.ProgressCallback()));

@@ -10,6 +10,7 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint_copy.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/checkpoint/library_file.h"
 
 namespace holdfast {
 namespace {
@@ -97,6 +98,12 @@ Status ScratchReplay::ReadOwnKeys(const std::string& checkpoint, const aof::KeyS
     return MakeError(ErrorCode::kCorruption, "the data set has damaged keys");
   const auto is_owned = [&owned](size_t slot) { return owned[slot / commands::kSlotsPerShard]; };
   return reader->ReadSelected(selection, is_owned, visitor, progress);
+}
+
+Result<std::vector<std::string>> ScratchReplay::ReadLibraries(const std::string& checkpoint) {
+  const auto metadata =
+      HF_TRY(snapshot::ReadCheckpoint(files_, checkpoint, snapshot::TableChecks::kNone));
+  return snapshot::ReadLibraries(files_, checkpoint, metadata);
 }
 
 Status ScratchReplay::CopyCheckpoint(FileSystem& files, const std::string& from,

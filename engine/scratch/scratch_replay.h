@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "aof/check/log_replay.h"
 #include "holdfast/file_system.h"
@@ -36,6 +37,7 @@ class ScratchReplay final : public aof::LogReplay {
   Status ReadOwnKeys(const std::string& checkpoint, const aof::KeySelection& selection,
                      aof::CheckpointVisitor& visitor,
                      const aof::CheckpointSource::Progress& progress) override;
+  Result<std::vector<std::string>> ReadLibraries(const std::string& checkpoint) override;
   Status CopyCheckpoint(FileSystem& files, const std::string& from, const std::string& to,
                         const aof::CheckpointSource::Progress& progress) override;
   Status BorrowCheckpoint(FileSystem& files, const std::string& from, const std::string& to,

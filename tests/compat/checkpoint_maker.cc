@@ -25,7 +25,7 @@ using namespace holdfast;            // NOLINT(google-build-using-namespace)
 using namespace holdfast::snapshot;  // NOLINT(google-build-using-namespace)
 
 constexpr SpaceId kSpaces = 1000;
-constexpr uint32_t kShards = 64;
+constexpr uint32_t kShards = 256;
 constexpr size_t kRowsLanded = 150;  // at a time: a few tables, which overlap
 
 struct Row {

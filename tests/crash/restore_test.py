@@ -384,7 +384,30 @@ def case_expired_since(options, folder):
                    send(server, ("EXISTS", *names), ("HLEN", "hash")) == [keys, fields])
         expect("they have no TTL", send(server, *(("TTL", name) for name in names)) == [-1] * 4)
         run = check("--at", before, "--export", output, server.folder)
-        expect("an export of the log says how to use it", "empty server" in run.stdout)
+        expect("a whole export counts them too", "3 keys and 1 hash field" in run.stdout)
+
+
+def case_whole_export_has_the_state(options, folder):
+    output = os.path.join(folder, "out")
+    library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
+    with ServerProcess(options.server, ["--enable-debug-command", "yes"]) as server:
+        check("--export", output, server.folder)
+        expect("an empty store gives an empty file", os.path.getsize(output) == 0)
+        send(server, ("RPUSH", "saved", "a"), ("FUNCTION", "LOAD", library), ("SET", "", "unnamed"))
+        for first_step in (("PING",), ("SAVE",)):
+            send(server, first_step, ("INCRBY", "balance", 100), ("APPEND", "text", "x"),
+                 ("SET", "card", "secret"), ("DEL", "card"), ("SELECT", 3), ("RPUSH", "list", "a"))
+            digest = send(server, ("DEBUG", "DIGEST"))
+            os.unlink(output)
+            check("--export", output, server.folder)
+            with open(output, "rb") as export:
+                expect("it has no deleted value", b"secret" not in export.read())
+            pipe(server, output)
+            expect("a load repeats no write", send(server, ("DEBUG", "DIGEST")) == digest)
+            send(server, ("FLUSHALL",), ("FUNCTION", "FLUSH"))
+            pipe(server, output)
+            expect("it has all keys and functions",
+                   send(server, ("DEBUG", "DIGEST"), ("FCALL", "f", 0)) == digest + [1])
 
 
 def case_times_and_refusals(options, folder):

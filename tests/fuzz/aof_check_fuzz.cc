@@ -1,7 +1,7 @@
 // Fuzzes aof-check as a whole. The input: arguments, one a line, up to an empty line, then the log
 // file. The tool ends with one of its exit codes, and a log that it fixed is sound.
 // Files under test: aof/check/checker.cc aof/check/check_options.cc aof/check/check_report.cc
-// aof/check/checkpoint_check.cc aof/check/log_export.cc aof/read/log_recovery.cc
+// aof/check/checkpoint_check.cc aof/read/log_recovery.cc
 // aof/check/log_target.cc aof/check/moving_log.cc
 #include <cstddef>
 #include <cstdint>

@@ -79,11 +79,10 @@ void Check(std::string_view text) {
   if (!keys && aof::BeginsPreamble(text))
     HF_CHECK(!more || reader.verdict().kind == aof::LogVerdict::Kind::kDamage);
   Console console;
-  const std::string_view export_it[] = {"--export", "/out", "/f"};
+  const std::string_view check_it[] = {"--stats", "/f"};
   const std::string_view fix_it[] = {"--fix", "--yes", "--json", "/f"};
-  const int exported = aof::RunAofCheck(disk, export_it, console, RdbPreambles());
-  HF_CHECK(disk.Contents("/out").has_value() == (exported == aof::kCheckSound) ||
-           exported == aof::kCheckDamaged);
+  const int checked = aof::RunAofCheck(disk, check_it, console, RdbPreambles());
+  if (keys) HF_CHECK(checked != aof::kCheckFailed);
   const int fixed = aof::RunAofCheck(disk, fix_it, console, RdbPreambles());
   if (fixed == aof::kCheckSound) {
     const std::string_view again[] = {"/f"};

@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <variant>
@@ -28,6 +29,7 @@
 #include "engine/persistence/store_persistence.h"
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/rdb_file_export.h"
+#include "engine/scratch/scratch_replay.h"
 #include "engine/store.h"
 #include "engine/support/whole_file.h"
 #include "engine/system_clock.h"
@@ -246,12 +248,16 @@ struct CheckRun final : aof::CheckConsole {
     aof::PosixFileSystem files;
     PositionTracker position(files);
     RdbFileExport rdb_export(files);
+    ScratchReplay replay(files, /*in_place=*/true);
     const auto screen = [](std::span<const std::string_view> command, bool) -> Result<std::string> {
       return command.front() == "FOREIGN" ? "it is unknown" : "";
     };
-    code = aof::RunAofCheck(
-        files, {args.begin(), args.size()}, *this, {}, snapshot::Checkpoints(), screen,
-        {.rdb_export = &rdb_export, .sync_tracker = &position, .open_node = InspectNode});
+    code = aof::RunAofCheck(files, {args.begin(), args.size()}, *this, {}, snapshot::Checkpoints(),
+                            screen,
+                            {.rdb_export = &rdb_export,
+                             .sync_tracker = &position,
+                             .open_node = InspectNode,
+                             .replay = &replay});
   }
   void Print(std::string_view line) override { (said += line) += '\n'; }
   void PrintError(std::string_view line) override { Print(line); }
@@ -293,12 +299,12 @@ TEST(NodeDirectory, InitKeepsAllDataWhateverTheSettingsSay) {
                        {"appendonly", appendonly},
                        {"maxmemory", "1"},
                        {"maxmemory-policy", "allkeys-lru"},
-                       {"max-disk", "1"}});
+                       {"max-disk", "1mb"}});
     EXPECT_FALSE(site.Identity());
     const std::string state =
         site.Write({"SET a 1", "RPUSH l x y", "SAVE", "SET b 2"}, {{"eviction-action", "drop"}});
     const NodeIdentity identity = site.Init();
-    EXPECT_EQ(site.config.Integer("max-disk"), 1);
+    EXPECT_EQ(site.config.Integer("max-disk"), 1 << 20);
     EXPECT_EQ(site.Identity().value().cluster_id, identity.cluster_id);
     EXPECT_EQ(site.Term(), 1U);
     EXPECT_THAT(site.Names(), testing::UnorderedElementsAre("appendonly.aof.manifest", "raft",
@@ -468,7 +474,8 @@ TEST(NodeDirectory, ToolsLeaveANodeAloneAndWorkOnItsBackup) {
   const CheckRun checked({site.path});
   EXPECT_EQ(checked.code, aof::kCheckSound);
   EXPECT_THAT(checked.said, HasSubstr("its log ends with term 3, entry 40"));
-  EXPECT_THAT(CheckRun({"--export", exported, site.Segment()}).said, HasSubstr("data directory"));
+  EXPECT_THAT(CheckRun({"--export", site.path + ".export", site.Segment()}).said,
+              HasSubstr("data directory"));
   for (const std::string& path : {site.path, site.Segment()}) {
     for (const CheckRun& refused :
          {CheckRun({"--fix", path}), CheckRun({"--truncate-to-timestamp", "1", path})}) {
@@ -541,7 +548,7 @@ TEST(NodeCheck, JudgesDamageAsTheStartDoesAndChangesNothing) {
   EXPECT_THAT(foreign.said, HasSubstr(R"("verdict":"unsupported")"));
 }
 
-// Returns the export up to `time` with its words separated by blanks, or else the refusal.
+// Returns the sorted commands of the export up to `time`, or else the refusal.
 std::string ExportOf(Site& site, std::string_view time, int code = aof::kCheckSound) {
   const std::string path = site.path + ".export";
   const CheckRun run({"--truncate-to-timestamp", time, "--export", path, site.path});
@@ -551,11 +558,16 @@ std::string ExportOf(Site& site, std::string_view time, int code = aof::kCheckSo
   EXPECT_THAT(run.said, HasSubstr("may lack writes that the cluster has acknowledged"));
   const std::string bytes = Must(ReadWholeFile(site.files, path, UINT32_MAX));
   fs::remove(path);
-  std::string words;
+  std::vector<std::string> commands;
   for (size_t at = 0, end = 0; (end = bytes.find("\r\n", at)) != std::string::npos; at = end + 2) {
-    if (bytes[at] != '*' && bytes[at] != '$') words += bytes.substr(at, end - at) + ' ';
+    if (bytes[at] == '*') {
+      commands.emplace_back();
+    } else if (bytes[at] != '$') {
+      commands.back() += bytes.substr(at, end - at) + ' ';
+    }
   }
-  return words;
+  std::ranges::sort(commands);
+  return std::accumulate(commands.begin(), commands.end(), std::string());
 }
 
 // The entries are from the year 2096, so the checkpoint of `cluster init` is older. The second
@@ -574,7 +586,7 @@ TEST(NodeCheck, ExportsAPrefixOfTheLogFromTheRightCheckpoint) {
   EXPECT_THAT(ExportOf(site, "4000000003.499", aof::kCheckFailed),
               HasSubstr(": 4000000002.000@4, 4000000002.500@6"));
   EXPECT_EQ(ExportOf(site, "4000000002.000@4"), "SET a 0 ");
-  EXPECT_EQ(ExportOf(site, "4000000005"), "SET a 0 FLUSHALL SET d 3 ");
+  EXPECT_EQ(ExportOf(site, "4000000005"), "SET d 3 ");
   EXPECT_THAT(ExportOf(site, "1", aof::kCheckFailed), HasSubstr("(Unix time 4000000003.500)"));
   EXPECT_THAT(CheckRun({"--stats", site.path}).said,
               HasSubstr("the last time before it is 4000000002.000@4"));

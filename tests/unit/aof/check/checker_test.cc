@@ -6,8 +6,11 @@
 #include <functional>
 #include <utility>
 
+#include "aof/check/log_export.h"
 #include "aof/format/manifest.h"
+#include "aof/format/request_parser.h"
 #include "tests/sim/simulated_file_system.h"
+#include "tests/unit/aof/check/recorded_replay.h"
 #include "tests/unit/aof/log_text.h"
 
 namespace holdfast::aof {
@@ -42,6 +45,7 @@ class TestConsole final : public CheckConsole {
 struct CheckRun {
   int code;
   TestConsole console;
+  std::string replayed;
   bool Says(std::string_view text) const { return console.out.find(text) != std::string::npos; }
 };
 
@@ -49,7 +53,10 @@ CheckRun Check(SimulatedFileSystem& disk, std::initializer_list<std::string_view
                bool answer = false) {
   CheckRun run;
   run.console.answer = answer;
-  run.code = RunAofCheck(disk, {args.begin(), args.size()}, run.console);
+  RecordedReplay replay(disk);
+  run.code = RunAofCheck(disk, {args.begin(), args.size()}, run.console, {}, OpenNoCheckpoint, {},
+                         {.replay = &replay});
+  run.replayed = replay.recorded();
   return run;
 }
 
@@ -342,12 +349,12 @@ TEST(CheckerTest, AnExportEndsAtTheRequestedTimeAndChangesNoFile) {
     static_cast<void>(disk.Unlink("/out"));
     const CheckRun run = Check(disk, {"--truncate-to-timestamp", time, "--export", "/out", "/db"});
     EXPECT_EQ(run.code, disk.Contents("/out") ? kCheckSound : kCheckFailed) << run.console.errors;
-    return disk.Contents("/out").value_or(run.console.errors);
+    return disk.Contents("/out") ? run.replayed : run.console.errors;
   };
   const std::string first = export_until("1700000004.999");
-  EXPECT_TRUE(first.ends_with(Resp({"EXEC"})));
-  EXPECT_EQ(export_until("1700000005.000"), first + Resp({"SELECT", "0"}) + kSetB);
-  EXPECT_EQ(export_until("1700000009"), first + Resp({"SELECT", "0"}) + kSetB + kSetA);
+  EXPECT_EQ(first, "|0:SET a 1;3:set b 2");
+  EXPECT_EQ(export_until("1700000005.000"), first + "|0:set b 2");
+  EXPECT_EQ(export_until("1700000009"), first + "|0:set b 2|0:SET a 1");
   EXPECT_TRUE(export_until("1599999999").contains("earlier than the base file"));
   EXPECT_TRUE(export_until("1700000005000").contains("looks like milliseconds"));
   EXPECT_EQ(disk.Contents(std::string(kDirectory) + "a.aof.5.incr.aof"), kSecond);
@@ -441,8 +448,9 @@ TEST(CheckerTest, AClosedLog) {
   EXPECT_TRUE(Check(disk, {"--fix", "/db"}).Says("nothing to cut"));
   EXPECT_TRUE(Check(disk, {"--truncate-to-timestamp", "1700000009", "/db"}).Says("nothing to cut"));
   EXPECT_EQ(disk.operations(), 0U);
-  EXPECT_EQ(Check(disk, {"--export", "/out.aof", "/db"}).code, kCheckSound);
-  EXPECT_TRUE(disk.Contents("/out.aof")->ends_with(kSetB + kSetA));
+  const CheckRun exported = Check(disk, {"--export", "/out.aof", "/db"});
+  EXPECT_EQ(exported.code, kCheckSound);
+  EXPECT_TRUE(exported.replayed.ends_with("|0:set b 2|0:SET a 1"));
   // A changed byte in the last frame.
   std::string changed = closed;
   changed[kSecond.size() - 3] ^= 1;
@@ -481,19 +489,26 @@ TEST(CheckerTest, ParsesTheOptionsOfAnRdbExport) {
 }
 
 TEST(CheckerTest, AnExportCapsTheTimesOfFieldsForRedis) {
-  const auto log = [](std::string_view ms, std::string_view seconds) {
-    return Resp({"hpexpireat", "h", ms, "FIELDS", "1", "a"}) +
-           Resp({"HEXPIREAT", "h", seconds, "FIELDS", "1", "a"}) +
-           Resp({"HSETEX", "h", "FNX", "PXAT", ms, "FIELDS", "1", "a", "1"}) +
-           Resp({"HGETEX", "h", "EXAT", seconds, "FIELDS", "1", "a"}) +
-           Resp({"HSETEX", "h", "FIELDS", "1", "PXAT", "70368744177664"}) +
-           Resp({"HPEXPIREAT", "h", "5", "FIELDS", "1", "a"}) +
-           Resp({"PEXPIREAT", "h", "70368744177664"});
-  };
   SimulatedFileSystem disk;
-  disk.SetContents("/in.aof", log("70368744177664", "70368744178"));
-  EXPECT_EQ(Check(disk, {"--export", "/out.aof", "/in.aof"}).code, kCheckSound);
-  EXPECT_EQ(disk.Contents("/out.aof"), log("70368744177663", "70368744177"));
+  const auto exporter = LogExporter::Create(disk, "/out.aof");
+  ASSERT_TRUE(exporter);
+  const auto commands = [](std::string_view ms, std::string_view seconds) {
+    return std::vector<std::vector<std::string_view>>{
+        {"hpexpireat", "h", ms, "FIELDS", "1", "a"},
+        {"HEXPIREAT", "h", seconds, "FIELDS", "1", "a"},
+        {"HSETEX", "h", "FNX", "PXAT", ms, "FIELDS", "1", "a", "1"},
+        {"HGETEX", "h", "EXAT", seconds, "FIELDS", "1", "a"},
+        {"HSETEX", "h", "FIELDS", "1", "PXAT", "70368744177664"},
+        {"HPEXPIREAT", "h", "5", "FIELDS", "1", "a"},
+        {"PEXPIREAT", "h", "70368744177664"}};
+  };
+  for (const auto& command : commands("70368744177664", "70368744178"))
+    ASSERT_TRUE((*exporter)->AddCommand(0, command));
+  ASSERT_TRUE((*exporter)->Finish());
+  std::string capped;
+  for (const auto& command : commands("70368744177663", "70368744177"))
+    AppendRequest(capped, command);
+  EXPECT_EQ(disk.Contents("/out.aof"), capped);
 }
 
 TEST(CheckerTest, ExportsOnePlainFile) {
@@ -501,9 +516,8 @@ TEST(CheckerTest, ExportsOnePlainFile) {
   MakeLog(disk);
   const CheckRun run = Check(disk, {"--export", "/out.aof", "/db"});
   EXPECT_EQ(run.code, kCheckSound) << run.console.errors;
-  EXPECT_EQ(disk.Contents("/out.aof"), kSetA + Resp({"MULTI"}) + kSetA + Resp({"SELECT", "3"}) +
-                                           kSetB + Resp({"EXEC"}) + Resp({"SELECT", "0"}) + kSetB +
-                                           kSetA);
+  EXPECT_EQ(run.replayed, "|0:SET a 1|0:SET a 1;3:set b 2|0:set b 2|0:SET a 1");
+  EXPECT_EQ(disk.Contents("/out.aof"), "");  // It has the replay's result, and none of the log.
   EXPECT_EQ(Check(disk, {"--export", "/out.aof", "/db"}).code, kCheckFailed);  // never overwrites
   disk.SetContents("/d.aof", "x");
   const CheckRun damaged = Check(disk, {"--export", "/out2.aof", "/d.aof"});

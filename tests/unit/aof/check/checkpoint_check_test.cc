@@ -12,6 +12,7 @@
 #include "aof/check/checker.h"
 #include "aof/read/log_recovery.h"
 #include "tests/sim/simulated_file_system.h"
+#include "tests/unit/aof/check/recorded_replay.h"
 #include "tests/unit/aof/log_text.h"
 
 namespace holdfast::aof {
@@ -150,13 +151,18 @@ class CheckpointCheckTest : public testing::Test {
 
   int Run(std::initializer_list<std::string_view> args) {
     console_.out.clear();
-    return RunAofCheck(*disk_, {args.begin(), args.size()}, console_, {}, Player(*disk_));
+    RecordedReplay replay(*disk_);
+    const int code = RunAofCheck(*disk_, {args.begin(), args.size()}, console_, {}, Player(*disk_),
+                                 {}, {.replay = &replay});
+    replayed_ = replay.recorded();
+    return code;
   }
   bool Says(std::string_view text) const { return console_.out.find(text) != std::string::npos; }
 
   std::unique_ptr<SimulatedFileSystem> disk_;
   Manifest manifest_;
   Console console_;
+  std::string replayed_;
 };
 
 TEST_F(CheckpointCheckTest, DescribesTheSnapshotThatTheDataBeginsWith) {
@@ -200,7 +206,7 @@ TEST_F(CheckpointCheckTest, ADamagedHotListIsNamedAndTakesNothingWithIt) {
   EXPECT_EQ(Run({"--json", "/db"}), kCheckDamaged);
   EXPECT_TRUE(Says(R"("keys":3,"damaged_hint":"a played list"})")) << console_.out;
   EXPECT_EQ(Run({"--export", "/out", "/db"}), kCheckDamaged);
-  EXPECT_TRUE(Says("exported to /out")) << console_.out;
+  EXPECT_TRUE(Says("exported 0 keys to /out")) << console_.out;
   // There is nothing to go back for.
   EXPECT_EQ(Run({"--fix", "--yes", "/db"}), kCheckDamaged);
   EXPECT_TRUE(Says("nothing to cut")) << console_.out;
@@ -236,29 +242,23 @@ TEST_F(CheckpointCheckTest, DamageAnywhereIsNamed) {
   EXPECT_EQ(Run({"/db"}), kCheckSound);
 }
 
-TEST_F(CheckpointCheckTest, ExportsRowsThenTheLog) {
+TEST_F(CheckpointCheckTest, ExportsACheckpointAndTheLogAfterIt) {
   ASSERT_EQ(Run({"--export", "/out", "/db"}), kCheckSound) << console_.out;
-  EXPECT_EQ(*disk_->Contents("/out"), Resp({"SET", "first", "4"}) + Resp({"SELECT", "2"}) +
-                                          Resp({"SET", "empty", ""}) +
-                                          Resp({"SET", "long", "abcdefghijklmn", "PXAT", "77"}) +
-                                          Resp({"SELECT", "0"}) + Resp({"SET", "log", "4"}));
+  EXPECT_EQ(replayed_, "a.aof.4.checkpoint|0:SET log 4");
   const std::string alone = std::string(kLog) + "a.aof.3.checkpoint";
   ASSERT_EQ(Run({"--export", "/alone", alone}), kCheckSound) << console_.out;
-  EXPECT_EQ(disk_->Contents("/alone")->find(Resp({"SET", "first", "3"})), 0);
+  EXPECT_EQ(replayed_, "a.aof.3.checkpoint");
   EXPECT_EQ(Run({"--fix", alone}), kCheckFailed);
   EXPECT_EQ(Run({"--truncate-to-timestamp", "12", alone}), kCheckFailed);
   // The one before and the log since hold the same.
   Damage("a.aof.4.checkpoint");
   EXPECT_EQ(Run({"--export", "/back", "/db"}), kCheckDamaged);
-  EXPECT_EQ(disk_->Contents("/back")->find(Resp({"SET", "first", "3"})), 0);
-  EXPECT_TRUE(
-      disk_->Contents("/back")->ends_with(Resp({"SET", "log", "3"}) + Resp({"SET", "log", "4"})));
+  EXPECT_EQ(replayed_, "a.aof.3.checkpoint|0:SET log 3|0:SET log 4");
+  EXPECT_TRUE(disk_->Contents("/back"));
   for (const char* older : {"a.aof.3.checkpoint", "a.aof.1.checkpoint"}) Damage(older);
   EXPECT_EQ(Run({"--export", "/none", "/db"}), kCheckDamaged);
   EXPECT_FALSE(disk_->Contents("/none") || disk_->Contents("/none.temp"));
   disk_->SetContents(alone + "/HOLDFAST", "3 12 12500\n0 l list\n");
-  EXPECT_EQ(Run({"--export", "/list", alone}), kCheckSound) << console_.out;
-  EXPECT_EQ(*disk_->Contents("/list"), Resp({"RPUSH", "l", "1", "2"}));
   EXPECT_EQ(Run({"--stats", alone}), kCheckSound);
 }
 
@@ -311,8 +311,8 @@ TEST_F(CheckpointCheckTest, AnyTimeSinceTheOldestCanBeGoneBackTo) {
     EXPECT_EQ(OnDisk().incremental.size(), c.files);
     EXPECT_EQ(Run({"/db"}), kCheckSound) << console_.out;
     ASSERT_EQ(Run({"--export", "/out", "/db"}), kCheckSound);
-    const bool has = disk_->Contents("/out")->ends_with(Resp({"SET", "log", c.groups}));
-    EXPECT_EQ(has, !c.groups.empty()) << *disk_->Contents("/out");
+    const bool has = replayed_.ends_with("|0:SET log " + c.groups);
+    EXPECT_EQ(has, !c.groups.empty()) << replayed_;
   }
   EXPECT_EQ(Run({"--truncate-to-timestamp", "9", "--yes", "/db"}), kCheckFailed);
   EXPECT_TRUE(Says("earlier than the oldest checkpoint, a.aof.1.checkpoint")) << console_.out;
@@ -350,18 +350,19 @@ TEST_F(CheckpointCheckTest, ADamagedCheckpointIsPassedOverOnTheWayToATime) {
   manifest_.incremental.resize(4);
   EXPECT_EQ(OnDisk().checkpoints, manifest_.checkpoints);
   ASSERT_EQ(Run({"--export", "/out", "/db"}), kCheckSound) << console_.out;
-  EXPECT_TRUE(disk_->Contents("/out")->ends_with(Resp({"SET", "log", "3"})));
+  EXPECT_TRUE(replayed_.ends_with("|0:SET log 3"));
 }
 
 TEST_F(CheckpointCheckTest, ADamagedOlderCheckpointConcernsRestoresAlone) {
   Damage("a.aof.3.checkpoint");
-  EXPECT_EQ(Run({"--export", "/out", "/db"}), kCheckDamaged);
+  EXPECT_EQ(Run({"/db"}), kCheckDamaged);
   EXPECT_TRUE(
       Says("checkpoint /db/appendonlydir/a.aof.3.checkpoint: played; the current data set does not "
            "need it"))
       << console_.out;
   EXPECT_TRUE(Says("sound: 1 files")) << console_.out;
-  EXPECT_TRUE(disk_->Contents("/out")->ends_with(Resp({"SET", "log", "4"})));
+  EXPECT_EQ(Run({"--export", "/out", "/db"}), kCheckSound);
+  EXPECT_EQ(replayed_, "a.aof.4.checkpoint|0:SET log 4");
   EXPECT_EQ(Run({"--json", "/db"}), kCheckDamaged);
   EXPECT_TRUE(Says(R"("id":"0000000000000003","damage":"checkpoint /db)")) << console_.out;
   ASSERT_EQ(Run({"--fix", "/db"}), kCheckSound) << console_.out;
@@ -376,12 +377,12 @@ TEST_F(CheckpointCheckTest, ADamagedOlderCheckpointConcernsRestoresAlone) {
 
 TEST_F(CheckpointCheckTest, ADamagedOlderLogConcernsRestoresAlone) {
   ASSERT_TRUE(disk_->Unlink(kLog + manifest_.incremental[2].name));
-  EXPECT_EQ(Run({"--export", "/out", "/db"}), kCheckDamaged);
+  EXPECT_EQ(Run({"/db"}), kCheckDamaged);
   EXPECT_TRUE(
       Says("a.aof.3.checkpoint: in the log that follows this checkpoint: damage in "
            "/db/appendonlydir/a.aof.3.incr.aof"))
       << console_.out;
-  EXPECT_TRUE(disk_->Contents("/out").has_value());
+  EXPECT_EQ(Run({"--export", "/out", "/db"}), kCheckSound);
   ASSERT_EQ(Run({"--fix", "/db"}), kCheckSound) << console_.out;
   // They stay, to be looked at by themselves.
   manifest_.checkpoints[0].log_sequence.reset();

@@ -85,7 +85,6 @@ TEST(AdvisedRepair, AnUnsupportedCommandIsRefusedByBothAndCutOff) {
       EXPECT_EQ(check.code, 1) << line;
       EXPECT_THAT(check.said, HasSubstr("unsupported command in")) << line;
       EXPECT_EQ(ContentsOf(disk), before) << line;
-      EXPECT_EQ(CheckerRun(disk, {"--export", "/all.aof", "/data"}).code, 0) << line;
       EXPECT_EQ(CheckerRun(disk, {"--fix", "--yes", "/data"}).code, 0) << line;
       EXPECT_TRUE(Holds(disk, ".incr.aof.cut-")) << line;
       EXPECT_EQ(AfterStart(disk, "MGET a b"), "text,nil") << line;

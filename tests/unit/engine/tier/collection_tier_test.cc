@@ -8,6 +8,7 @@
 
 #include "aof/check/checker.h"
 #include "aof/posix_file_system.h"
+#include "engine/scratch/scratch_replay.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "tests/unit/engine/tier_fixture.h"
 
@@ -391,7 +392,10 @@ TEST_F(CollectionTierTest, AnExportOfThemMakesThemAgain) {
   std::filesystem::remove(exported);
   Quiet console;
   const std::vector<std::string_view> args = {"--export", exported, data};
-  ASSERT_EQ(aof::RunAofCheck(files_, args, console, {}, snapshot::Checkpoints()), 0) << console.out;
+  ScratchReplay replay(files_, /*in_place=*/true);
+  const int code =
+      aof::RunAofCheck(files_, args, console, {}, snapshot::Checkpoints(), {}, {.replay = &replay});
+  ASSERT_EQ(code, 0) << console.out;
   std::filesystem::remove_all(folder_);
   Open({{"import", exported}});
   EXPECT_EQ(Digest(), digest);

@@ -14,6 +14,7 @@
 #include "memtable/stream/stream_groups.h"
 #include "snapshot/rdb/rdb_reader.h"
 #include "tests/sim/simulated_file_system.h"
+#include "tests/unit/aof/check/recorded_replay.h"
 #include "tests/unit/aof/log_text.h"
 #include "tests/unit/snapshot/rdb/rdb_text.h"
 
@@ -332,12 +333,17 @@ class TestConsole final : public aof::CheckConsole {
   bool Says(std::string_view part) const { return text.find(part) != std::string::npos; }
 
   std::string text;
+  std::string replayed;
   bool asked = false;
 };
 
 int Check(SimulatedFileSystem& disk, std::initializer_list<std::string_view> args,
           TestConsole& console) {
-  return aof::RunAofCheck(disk, {args.begin(), args.size()}, console, RdbPreambles());
+  aof::RecordedReplay replay(disk);
+  const int code = aof::RunAofCheck(disk, {args.begin(), args.size()}, console, RdbPreambles(),
+                                    aof::OpenNoCheckpoint, {}, {.replay = &replay});
+  console.replayed = replay.recorded();
+  return code;
 }
 
 constexpr std::string_view kManifest =
@@ -353,8 +359,7 @@ TEST(RdbCheckTest, ADumpByItselfAndInADirectory) {
   }
   TestConsole console;
   EXPECT_EQ(Check(disk, {"--export", "/out", "/d"}, console), aof::kCheckSound);
-  EXPECT_EQ(disk.Contents("/out"), Resp({"SET", "a", "1"}) + Resp({"SELECT", "3"}) +
-                                       Resp({"SET", "b", "two", "PXAT", "5000"}));
+  EXPECT_EQ(console.replayed, "|0:SET a 1|3:SET b two PXAT 5000");
 }
 
 // Returns a stream with one entry, which is pending, as an RDB file holds it.

@@ -188,9 +188,6 @@ Status EmbeddedParts::Prepare(const Options& options) {
   HF_TRY_STATUS(ExitRegistration::CheckNotExiting());
   config_.SetDefault("port", 0);  // nobody listens, and INFO says so
   for (const auto& [name, value] : options.settings) HF_TRY_STATUS(Set(name, value));
-  const bool expects_files = config_.IsSet("dir") ||
-                             (config_.IsSet("appendonly") && config_.Bool("appendonly")) ||
-                             (config_.IsSet("save") && !config_.SavePoints().empty());
   if (options.directory.empty()) HF_TRY_STATUS(KeepNothing());
   const std::string directory = options.directory.empty() ? scratch_.path() : HomeOf(options);
   if (!directory.empty()) {
@@ -203,11 +200,6 @@ Status EmbeddedParts::Prepare(const Options& options) {
     logger_.emplace(level_filter_.emplace(config_, *options.logger));
     ReportWithoutEffect(options);
     config_.ReportTo(*logger_);
-    if (options.directory.empty() && expects_files) {
-      logger_->Write(LogLevel::kWarning,
-                     "The store was opened without a directory, so it persists nothing. The "
-                     "settings dir, appendonly and save do not change that.");
-    }
   }
   parts_ = {.config = &config_,
             .clock = options.clock != nullptr ? options.clock : &clock_,
@@ -258,6 +250,12 @@ Status EmbeddedParts::LeaveTheMachineAlone() {
 // Without a directory of its own a store may still have more than fits in memory, for as long as
 // it is open.
 Status EmbeddedParts::KeepNothing() {
+  if (config_.IsSet("dir") || (config_.IsSet("appendonly") && config_.Bool("appendonly")) ||
+      (config_.IsSet("save") && !config_.SavePoints().empty())) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     "a store without a directory persists nothing, so it cannot take the settings "
+                     "dir, appendonly yes or save; pass the path as the store's directory");
+  }
   HF_TRY_STATUS(Set("appendonly", "no"));
   HF_TRY_STATUS(Set("save", ""));
   const bool spills = config_.IsSet("eviction-action") && config::KeepsTier(config_);

@@ -79,8 +79,8 @@ class StoreTest(Case):
         self.assertEqual(os.listdir(self.directory), [])
 
     def test_settings_that_promise_persistence_need_a_directory(self):
-        for settings in ({"dir": self.directory}, {"appendonly": True}):
-            with self.assertRaisesRegex(ValueError, "persists nothing"):
+        for settings in ({"dir": self.directory}, {"appendonly": True}, {"save": "60 1"}):
+            with self.assertRaisesRegex(holdfast.StoreError, "persists nothing"):
                 holdfast.Redis(settings=settings)
 
     def test_relative_and_unusual_paths(self):

@@ -84,9 +84,6 @@ class Store:
                  shared: bool = False) -> None:
         notice_fork(store_is_open=bool(_stores))
         texts = _setting_texts(settings)
-        if directory is None and ("dir" in texts or texts.get("appendonly", "").lower() == "yes"):
-            raise ValueError("a store without `directory` persists nothing, so it cannot take the "
-                             "setting dir or appendonly yes; pass the path as `directory`")
         if shared and (directory is None or cluster is not None):
             raise ValueError("shared=True needs a directory, and cannot be combined with `cluster`")
         if shared and isinstance(directory, Store) and not directory.shared:

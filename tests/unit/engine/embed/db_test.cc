@@ -26,14 +26,23 @@ std::map<std::string, std::string> FilesOf(const sim::SimulatedFileSystem& disk)
   return files;
 }
 
+TEST(DbOpen, SettingsThatPromisePersistenceNeedADirectory) {
+  for (const Settings& settings :
+       {Settings{{"dir", "/data"}}, Settings{{"appendonly", "yes"}}, Settings{{"save", "60 1"}}}) {
+    const auto db = Db::Open({.settings = settings});
+    ASSERT_FALSE(db) << settings.begin()->first;
+    EXPECT_TRUE(db.error().message.contains("pass the path")) << db.error().message;
+  }
+  EXPECT_TRUE(Db::Open({.settings = {{"appendonly", "no"}, {"save", ""}}}));
+}
+
 TEST(DbOpen, ASettingMayHaveSeveralWords) {
-  auto db = Db::Open(
-      {.settings = {{"save", "3600 1 300 100"}, {"client-output-buffer-limit", "pubsub 7 5 3"}}});
+  auto db = Db::Open({.settings = {{"client-output-buffer-limit", "pubsub 7 5 3"}}});
   ASSERT_TRUE(db) << db.error().message;
   const auto session = (*db)->NewSession();
   const Reply limits = session->Execute({"CONFIG", "GET", "client-output-buffer-limit"});
   EXPECT_TRUE(limits.elements.at(1).text.ends_with("pubsub 7 5 3"));
-  // A store without a directory takes no snapshots, whatever its settings say.
+  // A store without a directory takes no snapshots.
   EXPECT_EQ(session->Execute({"CONFIG", "GET", "save"}).elements.at(1).text, "");
   EXPECT_FALSE(Db::Open({.settings = {{"save", "\"3600 1"}}}));
 }

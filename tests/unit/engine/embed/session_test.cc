@@ -286,14 +286,6 @@ TEST(DbLogger, HearsWhatAnOperatorShouldKnow) {
       << logger.lines();
 }
 
-TEST(DbLogger, WarnsOfPersistenceSettingsWithoutADirectory) {
-  for (const char* value : {"yes", "no"}) {
-    RecordingLogger logger;
-    ASSERT_TRUE(Db::Open({.settings = {{"appendonly", value}}, .logger = &logger}));
-    EXPECT_EQ(logger.Has("persists nothing"), std::string_view(value) == "yes") << logger.lines();
-  }
-}
-
 TEST(DbLogger, HearsWhatOnlyAServerReads) {
   sim::SimulatedFileSystem disk;
   RecordingLogger logger;

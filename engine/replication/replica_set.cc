@@ -53,8 +53,8 @@ SenderPlan ReplicaSet::PlanFor(const commands::Session& session, bool sent_psync
   plan.valkey_format =
       known ? offer.product != Product::kRedis8 : format == FieldExpiryFormat::kValkey;
   if (plan.valkey_format) plan.features = kAllFieldFeatures;
-  if (offer.product == Product::kRedis8 || core_.config().Bool("repl-module-types"))
-    plan.features |= kModuleTypes;
+  // Redis does not say whether it has the modules, and without them it skips their commands.
+  if (core_.config().Bool("repl-module-types")) plan.features |= kModuleTypes;
   // A tool that only copies the file loses nothing if it cannot load it.
   if (offer.product == Product::kHoldfast || offer.only_rdb || !sent_psync)
     plan.features |= kModuleTypes | kOwnTypes;

@@ -32,7 +32,7 @@ DOCUMENT, FILTER = "ReJSON-RL", "MBbloom--"
 KEYS = {name.encode() for name in ("text", "other", "absent", "vector", *DOCUMENTS, *FILTERS)}
 PHASES = 5
 DOUBLE = re.compile(rb"(?<=[:,[])(-?\d+(?:\.\d+|(?:\.\d+)?e-?\d+))(?=[],}])")
-SPILLING = ["--enable-debug-command", "yes", "--maxmemory", "8mb"]
+SPILLING = ["--enable-debug-command", "yes", "--maxmemory", "8mb", "--repl-module-types", "yes"]
 PLAIN_LOG = logged("no", ["--auto-aof-rewrite-percentage", 0, "--aof-use-rdb-preamble", "no"])
 # Without a cold tier, Holdfast's directory has no checkpoint, and Redis can load it.
 WITHOUT_TIER = [*PLAIN_LOG, "--eviction-action", "drop"]

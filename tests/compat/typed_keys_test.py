@@ -282,6 +282,14 @@ def case_replica_without_the_modules(binary, _folder):
             expect("it has kept its data", run(replica, "KEYS", "*") == [b"kept"])
 
 
+def case_redis_8_is_not_taken_to_have_the_modules(binary, _folder):
+    with ServerProcess(binary) as primary, primary.connect() as replica:
+        run(primary, "JSON.SET", "k", "$", "1")
+        replica.must("REPLCONF", "capa", "rdb-channel-repl")  # Only Redis 8 offers this.
+        replica.send(encode("PSYNC", "?", -1))
+        eventually("it is refused", lambda: "repl-module-types" in primary.output(), PATIENCE_S)
+
+
 def case_added_commands_keep_their_names(binary, folder):
     module = os.path.join(folder, "own.lua")
     with open(module, "w", encoding="ascii") as file:

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -49,11 +50,12 @@ Status Scrubber::Start() {
 }
 
 void Scrubber::Step() {
-  const int64_t bytes = core_.config().Integer("cold-scrub-rate");
+  auto bytes = static_cast<uint64_t>(core_.config().Integer("cold-scrub-rate"));
   if (bytes == 0) return;
   const MutexLock lock(reading_);
   ListCheckpoints();
-  scrub_->Step(static_cast<uint64_t>(bytes));
+  if (!core_.config().IsSet("cold-scrub-rate")) bytes = std::max(bytes, scrub_->WeeklyStepBytes());
+  scrub_->Step(bytes);
   ReportCheckpoints();
 }
 

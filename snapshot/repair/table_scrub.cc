@@ -57,8 +57,11 @@ bool TableScrub::NeedsListing(Clock::time_point now) {
 void TableScrub::List(Clock::time_point now) {
   listed_version_ = database_.catalog->Version();
   std::map<std::string, Table> tables;
-  for (const TableFacts& table : ListTables(*database_.db))
+  table_bytes_ = 0;
+  for (const TableFacts& table : ListTables(*database_.db)) {
     tables[database_.repairs->files().PathOf(table.name)].bytes = table.bytes;
+    table_bytes_ += table.bytes;
+  }
   ListCheckpoints(tables);
   for (auto& [path, table] : tables) {
     if (const auto known = tables_.find(path); known != tables_.end()) {

@@ -59,6 +59,11 @@ class TableScrub {
 
   // Whether an earlier step has read more than the steps since then were allowed to.
   bool is_ahead() const { return debt_bytes_ > 0; }
+  // Returns the size of a step with which one step a second reads the listed tables in a week.
+  uint64_t WeeklyStepBytes() const {
+    return table_bytes_ /
+           static_cast<uint64_t>(std::chrono::seconds(std::chrono::weeks(1)).count());
+  }
   uint64_t bytes() const { return bytes_.load(); }
   // A pass is complete when all tables that existed at its beginning have been read or removed.
   uint64_t passes() const { return passes_.load(); }
@@ -90,6 +95,7 @@ class TableScrub {
 
   TierDatabase& database_;
   std::map<std::string, Table> tables_;  // The keys are their paths.
+  uint64_t table_bytes_ = 0;
   std::optional<Clock::time_point> listed_at_;
   uint64_t listed_version_ = 0;   // This is the version of the TableCatalog.
   Clock::time_point idle_until_;  // No table is due before it.

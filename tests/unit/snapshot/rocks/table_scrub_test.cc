@@ -42,6 +42,15 @@ TEST_F(TableScrubTest, KeepsItsPaceAndRestsBetweenPasses) {
   EXPECT_FALSE(repairs().HasSuspects());
 }
 
+TEST_F(TableScrubTest, TheStepForAWeeklyPassGrowsWithTheTables) {
+  constexpr uint64_t kSecondsOfWeek = 604'800;
+  uint64_t bytes = 0;
+  while (bytes < 2 * kSecondsOfWeek) bytes += Ingest(kRows, MakeEntries(kRows, 4000)).bytes;
+  EXPECT_EQ(scrub_->WeeklyStepBytes(), 0U);
+  RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(scrub_->WeeklyStepBytes(), bytes / kSecondsOfWeek);
+}
+
 TEST_F(TableScrubTest, FindsAFlippedBitAnywhere) {
   for (const bool has_pieces : {false, true}) {
     const TableFacts table =

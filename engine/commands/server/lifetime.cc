@@ -1,6 +1,7 @@
 // The life of the store: BGREWRITEAOF, BGSAVE, SAVE, LASTSAVE, SHUTDOWN, and TIME.
 #include "engine/commands/arguments.h"
 #include "engine/commands/persistence.h"
+#include "engine/commands/replication.h"
 #include "engine/commands/scripts.h"
 #include "engine/commands/server/handlers.h"
 #include "engine/session/shutdown_receiver.h"
@@ -51,6 +52,12 @@ bool LeftToHostProgram(CommandContext& ctx) {
   return answer != ShutdownReceiver::Answer::kNotEmbedded;
 }
 
+bool LacksLinkToPrimary(const Services& services) {
+  if (services.cluster != nullptr || services.replication == nullptr) return false;
+  const LinkFigures link = services.replication->Figures().link;
+  return link.primary && link.state != LinkState::kStreaming;
+}
+
 }  // namespace
 
 void BgRewriteAof(CommandContext& ctx) {
@@ -81,23 +88,33 @@ void Save(CommandContext& ctx) {
 // It may take as long as the disk needs for all of the data: others are served meanwhile.
 void Backup(CommandContext& ctx) {
   static constexpr std::string_view kHelp[] = {
-      "TO <directory> [STALE|PARTIAL] [GROUP]",
+      "TO <directory> [STALE] [PARTIAL] [GROUP]",
       "    Take a snapshot and copy it to <directory>, which is an absolute path on the server.",
       "    The directory must be new or empty, or hold an earlier backup of this data set.",
-      ("    With STALE, a node of a cluster makes the backup even if it may lack acknowledged "
-       "writes."),
+      ("    With STALE, a replica or a node of a cluster makes the backup even if it may lack "
+       "acknowledged writes."),
       ("    With PARTIAL, the backup is made even if keys are damaged. It never replaces a whole "
        "one."),
       "    With GROUP, a node of a sharded cluster backs up the keys of its own group.",
   };
   if (ctx.args.size() == 2 && IsToken(ctx.args[1], "help")) return ReplyHelp(ctx, kHelp);
-  // The gates of a cluster have acted on STALE and GROUP already.
-  const size_t words =
-      ctx.args.size() - (ctx.args.size() > 3 && IsToken(ctx.args.back(), "group") ? 1 : 0);
-  const bool stale = words == 4 && IsToken(ctx.args[3], "stale");
-  const bool partial = words == 4 && IsToken(ctx.args[3], "partial");
-  if ((words != 3 && !stale && !partial) || !IsToken(ctx.args[1], "to"))
+  size_t words = 3;
+  const auto take = [&](std::string_view option) {
+    const bool is_next = words < ctx.args.size() && IsToken(ctx.args[words], option);
+    if (is_next) ++words;
+    return is_next;
+  };
+  const bool stale = take("stale");
+  const bool partial = take("partial");
+  take("group");  // The gates of a cluster have acted on GROUP and STALE already.
+  if (words != ctx.args.size() || !IsToken(ctx.args[1], "to"))
     return ctx.reply.Error("ERR syntax error. Use BACKUP TO <directory>, or try BACKUP HELP.");
+  if (!stale && LacksLinkToPrimary(ctx.services)) {
+    return ctx.reply.Error(
+        "NOMASTERLINK This replica has no link to its primary, so its data may be old. Back up the "
+        "primary, or wait for the link. To keep this data anyway, run BACKUP TO <directory> STALE "
+        "with a new directory.");
+  }
   if (!ctx.may_wait) {
     ctx.must_wait = true;
     return;

@@ -375,16 +375,10 @@ constexpr CommandSpec kDamageSubcommands[] = {
      .since = "0.4.0",
      .complexity = "O(N), where N is the size of the cold tier in bytes."}};
 
-constexpr ArgumentSpec kBackupOptionArguments[] = {
-    {.name = "stale", .type = ArgumentType::kPureToken, .token = "STALE"},
-    {.name = "partial", .type = ArgumentType::kPureToken, .token = "PARTIAL"}};
-
 constexpr ArgumentSpec kBackupTargetArguments[] = {
     {.name = "directory", .type = ArgumentType::kString, .token = "TO"},
-    {.name = "option",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kBackupOptionArguments},
+    {.name = "stale", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "STALE"},
+    {.name = "partial", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "PARTIAL"},
     {.name = "group", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "GROUP"}};
 
 constexpr ArgumentSpec kBackupActionArguments[] = {

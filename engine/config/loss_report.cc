@@ -186,28 +186,14 @@ LossSentence WarnOfUnusedAdmission(const Config& config, StoreTraits /*traits*/)
       "'eviction-action spill' and a maxmemory.");
 }
 
-LossSentence WarnOfMissingUnit(const Config& config, ScalarKey key, std::string_view effect) {
-  constexpr int64_t kSmallestPlausibleBytes = int64_t{1} << 20;
-  const int64_t limit = config.Integer(key);
-  if (limit <= 0 || limit >= kSmallestPlausibleBytes) return {};
-  return ProbableMistake(
-      fmt::format("{} is only {} bytes, which is less than 1 MB, so {}. A number without a unit "
-                  "means bytes; write 100mb for 100 MB.",
-                  kRows[key.index].name, limit, effect));
-}
-
 LossSentence WarnOfTinyMaxmemory(const Config& config, StoreTraits /*traits*/) {
-  const bool deletes = EffectOfEviction(config).risk > 0;
-  return WarnOfMissingUnit(
-      config, "maxmemory",
-      deletes ? "keys are deleted and writes may be refused" : "writes may be refused");
-}
-
-LossSentence WarnOfTinyMaxDisk(const Config& config, StoreTraits traits) {
-  const bool deletes = DescribeDiskPolicy(config, traits).risk > 0;
-  return WarnOfMissingUnit(config, "max-disk",
-                           deletes ? "the cold keys and the history are deleted"
-                                   : "the history is deleted and writes are refused");
+  constexpr int64_t kSmallestPlausibleBytes = int64_t{1} << 20;
+  const int64_t limit = config.Integer("maxmemory");
+  if (limit <= 0 || limit >= kSmallestPlausibleBytes) return {};
+  return ProbableMistake(fmt::format(
+      "maxmemory is only {} bytes, which is less than 1 MB, so {}writes may be refused. A number "
+      "without a unit means bytes; write 100mb for 100 MB.",
+      limit, EffectOfEviction(config).risk > 0 ? "keys are deleted and " : ""));
 }
 
 LossSentence DescribeHistory(const Config& config, StoreTraits /*traits*/) {
@@ -293,10 +279,10 @@ LossSentence DescribeUnsafeSync(const Config& config, StoreTraits /*traits*/) {
 
 // ReportLossChanges must watch every parameter that these functions read.
 constexpr std::array kLossSubjects = {
-    DescribeDurability,   DescribeEviction,      DescribeDiskPolicy,       WarnOfImplicitSpill,
-    WarnOfCacheThatFills, WarnOfUnusedAdmission, WarnOfTinyMaxmemory,      WarnOfTinyMaxDisk,
-    DescribeHistory,      DescribeKeptSnapshots, DescribeFailedSnapshots,  DescribeStopSignals,
-    DescribeTornEnd,      DescribeDamagedEnd,    DescribeUnsupportedTypes, DescribeUnsafeSync};
+    DescribeDurability,    DescribeEviction,         DescribeDiskPolicy,  WarnOfImplicitSpill,
+    WarnOfCacheThatFills,  WarnOfUnusedAdmission,    WarnOfTinyMaxmemory, DescribeHistory,
+    DescribeKeptSnapshots, DescribeFailedSnapshots,  DescribeStopSignals, DescribeTornEnd,
+    DescribeDamagedEnd,    DescribeUnsupportedTypes, DescribeUnsafeSync};
 
 using LossSentences = std::array<LossSentence, kLossSubjects.size()>;
 

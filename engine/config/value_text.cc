@@ -67,6 +67,13 @@ Parsed ParseOctal(const ConfigRow& row, std::string_view word) {
 Parsed ParseMemoryRow(const ConfigRow& row, std::string_view word) {
   const auto bytes = ParseMemory(word, row.rule);
   if (!bytes) return Refuse("argument must be a memory value");
+  // A cache would delete its keys for such a limit, which is most likely a size without its unit.
+  constexpr uint64_t kSmallestDiskLimit = 1'000'000;
+  if (row.rule == ConfigRule::kTerabytes && *bytes > 0 && *bytes < kSmallestDiskLimit) {
+    return Refuse(
+        "argument must be 0 or at least 1mb; a number without a unit means bytes, so write 20gb "
+        "for 20 GB");
+  }
   Parsed value = MemoryInRange(row, *bytes);
   if (value && row.rule == ConfigRule::kClampBacklog) {
     constexpr int64_t kSmallestBacklog = 16 * 1024;

@@ -249,5 +249,33 @@ def case_only_max_disk_takes_terabytes(binary, _folder):
                    isinstance(attempt(server, "CONFIG", "SET", name, text), ReplyError))
 
 
+def case_max_disk_without_a_unit_is_refused(binary, _folder):
+    with ServerProcess(binary, ["--max-disk", "1m"]) as server:
+        for text in (1, 20, "500k", 999_999):
+            reply = attempt(server, "CONFIG", "SET", "max-disk", text)
+            expect("%s is refused: %s" % (text, reply), "without a unit" in reply)
+        expect("the limit stays", run(server, "CONFIG", "GET", "max-disk")[1] == b"1000000")
+
+
+def case_backup_without_a_link_needs_stale(binary, folder):
+    current, old = os.path.join(folder, "current"), os.path.join(folder, "old")
+    with ServerProcess(binary) as replica:
+        with peer(REDIS_SERVER) as primary:
+            run(primary, "SET", "key", 1)
+            follow(replica, primary)
+            run(replica, "BACKUP", "TO", current)
+        eventually("the link is down", lambda: info(replica)["master_link_status"] == "down")
+        for more in ((), ("PARTIAL",)):
+            reply = attempt(replica, "BACKUP", "TO", old, *more)
+            expect("it is refused: " + reply, reply.startswith("NOMASTERLINK") and "STALE" in reply)
+        expect("nothing was written", not os.path.exists(old))
+        run(replica, "BACKUP", "TO", old, "STALE")
+        run(replica, "BACKUP", "TO", old + "-partial", "STALE", "PARTIAL")
+        run(replica, "REPLICAOF", "NO", "ONE")
+        run(replica, "BACKUP", "TO", current)
+    with ServerProcess(binary, folder=old) as restored:
+        expect("the old backup has the data", run(restored, "GET", "key") == b"1")
+
+
 if __name__ == "__main__":
     sys.exit(run_suite(__doc__, cases_in(globals())))

@@ -10,6 +10,7 @@ import sys
 from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect, wait_until
+from harness.disk_limit import exceed_max_disk
 from harness.replication import attempt, await_error, peer, run
 from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, logged
 
@@ -19,7 +20,7 @@ KEYS = 5000
 def hold_in_load(replica):
     """`max-disk` holds the load up after the deletion, so the stop does not depend on timing."""
     run(replica, "SET", "old", 1)
-    run(replica, "CONFIG", "SET", "max-disk", 1)
+    exceed_max_disk(replica)
     eventually("the limit applies", lambda: "MAXDISK" in str(attempt(replica, "SET", "old", 1)))
     with peer(REDIS_SERVER, "--enable-debug-command", "yes") as primary:
         run(primary, "DEBUG", "POPULATE", KEYS)

@@ -303,7 +303,8 @@ TEST_P(InterruptedSyncTest, AReplicaCompletesTheLoadAndThenResumes) {
 TEST_P(InterruptedSyncTest, MaxDiskDoesNotHoldUpAPromotion) {
   LeaveInterruptedSync();
   FailLoads(0);
-  const auto replica = StartAsReplica({{"max-disk", "1"}});
+  std::ofstream(In("data") + "/appendonlydir/ballast") << std::string(2 << 20, 'x');
+  const auto replica = StartAsReplica({{"max-disk", "1mb"}});
   ASSERT_TRUE(replica->AwaitLine("writes that add data are refused"));
   disk_.set_hook(nullptr);
   ASSERT_EQ(replica->Run("REPLICAOF NO ONE"), "OK");

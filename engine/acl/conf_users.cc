@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/acl/default_password.h"
 #include "engine/acl/read_back.h"
 #include "engine/acl/words.h"
 #include "engine/config/conf_line.h"
@@ -68,7 +69,9 @@ Users::Outcome CheckIncludedUsers(const Users& users, const config::Config& conf
                                   const config::Directives& kept) {
   Users included(users.table());
   included.set_new_have_all_channels(config.Bool("acl-pubsub-default"));
-  if (auto loaded = LoadConfUsers(included, config, kept); !loaded) return loaded;
+  if (const std::string password = config.Text("requirepass"); !password.empty())
+    included.SetDefaultPassword(password);
+  if (auto loaded = LoadConfUsers(included, kept); !loaded) return loaded;
   for (const std::vector<std::string>& line : kept.users) {
     const Users::UserRef now = users.Find(line[0]);
     if (now != nullptr &&
@@ -92,8 +95,7 @@ bool HasNewModule(const config::Config& config, const config::Directives& kept) 
 
 }  // namespace
 
-Users::Outcome LoadConfUsers(Users& users, const config::Config& config,
-                             const config::Directives& directives) {
+Users::Outcome LoadConfUsers(Users& users, const config::Directives& directives) {
   std::vector<UserEntry> entries;
   for (size_t i = 0; i < directives.users.size(); ++i) {
     const std::vector<std::string>& line = directives.users[i];
@@ -113,12 +115,17 @@ Users::Outcome LoadConfUsers(Users& users, const config::Config& config,
     entries.push_back({line[0], *std::move(rules), place});
   }
   if (entries.empty()) return {};
-  if (auto loaded = users.Load(entries, LoadMode::kReplace); !loaded) return loaded;
-  // redis-server leaves "user default on nopass ..." in files that it rewrites. Who sets a password
-  // beside it, perhaps on the command line, wants one.
-  const std::string password = config.Text("requirepass");
-  if (!password.empty() && !users.Default()->needs_password()) users.SetDefaultPassword(password);
-  return {};
+  return LoadWithRequirepass(users, entries, LoadMode::kReplace);
+}
+
+Users::Outcome CheckCommandsOfNextStart(const Users& users, const config::Config& config,
+                                        FileSystem& files, std::span<const Users::UserRef> all) {
+  const std::string late = RuleOfLateCommand(users, all);
+  if (late.empty()) return {};
+  if (const auto kept = config::KeptDirectives(config, files); kept && HasNewModule(config, *kept))
+    return {};
+  return std::unexpected(
+      late + ": add a loadmodule line to the configuration file first, or remove the rule");
 }
 
 Status RewriteConfWithUsers(const Users& users, const config::Config& config, FileSystem& files) {
@@ -126,13 +133,17 @@ Status RewriteConfWithUsers(const Users& users, const config::Config& config, Fi
     return config::RewriteError({ErrorCode::kInvalidArgument, why});
   };
   const config::Directives kept = HF_TRY(config::KeptDirectives(config, files));
+  if (users.stored_passwords().are_outdated && !config.Text("requirepass").empty()) {
+    return refuse(
+        "the aclfile still has the default user's old password, which the next start would use "
+        "instead of requirepass: run ACL SAVE first");
+  }
   if (auto same = CheckIncludedUsers(users, config, kept); !same) return refuse(same.error());
   std::set<std::string_view> included;
   for (const std::vector<std::string>& line : kept.users) included.insert(line[0]);
   const std::vector<Users::UserRef> all = UsersThatNeedLines(users, config);
-  if (const std::string late = RuleOfLateCommand(users, all);
-      !late.empty() && !HasNewModule(config, kept))
-    return refuse(late + ": add a loadmodule line to the file first");
+  if (auto known = CheckCommandsOfNextStart(users, config, files, all); !known)
+    return refuse(known.error());
   std::vector<std::string> lines;
   for (const Users::UserRef& user : all) {
     if (included.contains(user->name())) continue;

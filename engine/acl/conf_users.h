@@ -4,6 +4,7 @@
 // are as before.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -16,8 +17,12 @@ namespace holdfast::acl {
 
 // Loads the users of `directives`. An unknown command is an error like any other: a server that
 // starts without its access rules is worse than one that does not start.
-Users::Outcome LoadConfUsers(Users& users, const config::Config& config,
-                             const config::Directives& directives);
+Users::Outcome LoadConfUsers(Users& users, const config::Directives& directives);
+
+// Fails if a rule of `all` names a command that was added after the start, unless the conf file has
+// gained a loadmodule line. The next start would refuse such a rule.
+Users::Outcome CheckCommandsOfNextStart(const Users& users, const config::Config& config,
+                                        FileSystem& files, std::span<const Users::UserRef> all);
 
 // CONFIG REWRITE. It is refused if the next start would fail or would load other users. The
 // error's message is the reply.

@@ -10,67 +10,63 @@
 namespace holdfast::acl {
 namespace {
 
-constexpr std::string_view kOpenToAll = " Clients can connect without a password.";
-
 void Warn(Logger* logger, std::string_view line) {
   if (logger != nullptr) logger->Write(LogLevel::kWarning, line);
 }
 
+// A wrong rule is passed over, because the load reports it.
+User WithRules(User user, const UserEntry& entry) {
+  for (const std::string& rule : entry.rules) static_cast<void>(user.Apply(rule));
+  return user;
+}
+
 }  // namespace
 
-bool ProtectOpenDefaultUser(const Users& users, std::span<UserEntry> entries, LoadMode mode) {
-  std::string password_rule = users.default_password_rule();
-  const auto entry = std::ranges::find(entries, kDefaultUser, &UserEntry::name);
-  if (entry == entries.end() || password_rule == "nopass") return false;
-  User user = mode == LoadMode::kMerge ? *users.Default() : users.NewUser(kDefaultUser);
-  // The load reports a wrong rule.
-  for (const std::string& rule : entry->rules) static_cast<void>(user.Apply(rule));
-  // Redis 6.0 saves no rule for channels, and a user with all commands can grant them to itself.
-  static_cast<void>(user.Apply("allchannels"));
-  if (!user.enabled() || user.needs_password() || !user.MayDoAll()) return false;
-  entry->rules.push_back(std::move(password_rule));
-  return true;
-}
-
-void WarnAfterLoad(const Users& users, const config::Config& config, UserFileLoad load,
-                   Logger* logger) {
-  const std::string file = config.Text("aclfile");
-  const bool is_open = !users.LoginNeeded();
-  if (load.added_password) {
-    Warn(logger, fmt::format("The aclfile '{}' gives the default user all permissions and no "
-                             "password, so that user gets the password of requirepass.",
-                             file));
-  } else if (users.file_defines_default() && !config.Text("requirepass").empty()) {
-    Warn(logger, fmt::format("The aclfile '{}' defines the default user, so the file takes "
-                             "precedence over requirepass.{}",
-                             file, is_open ? kOpenToAll : ""));
-  } else if (load.login_was_needed && is_open) {
-    Warn(logger, fmt::format("Loading the aclfile '{}' has removed the default user's "
-                             "protection.{}",
-                             file, kOpenToAll));
+Users::Outcome LoadWithRequirepass(Users& users, std::span<UserEntry> entries, LoadMode mode) {
+  StoredPasswords stored;
+  if (const auto entry = std::ranges::find(entries, kDefaultUser, &UserEntry::name);
+      entry != entries.end()) {
+    const User in_file = WithRules(users.NewUser(kDefaultUser), *entry);
+    const StoredPasswords before = users.stored_passwords();
+    stored.hashes = in_file.password_hashes();
+    std::string rule = users.default_password_rule();
+    const bool has_requirepass = rule != "nopass";
+    stored.are_outdated = has_requirepass && before.are_outdated && before.hashes == stored.hashes;
+    const User loaded = mode == LoadMode::kMerge ? WithRules(*users.Default(), *entry) : in_file;
+    if (has_requirepass && (stored.are_outdated || !loaded.needs_password()))
+      entry->rules.insert(entry->rules.end(), {"resetpass", std::move(rule)});
   }
+  if (auto loaded = users.Load(entries, mode); !loaded) return loaded;
+  users.set_stored_passwords(std::move(stored));
+  return {};
 }
 
-void WarnAfterConfUsers(const Users& users, const config::Config& config, Logger* logger) {
+void WarnIfRequirepassIsOverridden(const Users& users, const config::Config& config,
+                                   Logger* logger) {
   const std::string password = config.Text("requirepass");
   if (password.empty() || users.Default()->Accepts(password)) return;
   Warn(logger,
-       "requirepass has no effect, because the line 'user default' disables that user or gives it "
-       "other passwords.");
+       "requirepass has no effect, because the default user is disabled or has other passwords.");
 }
 
 void ApplyRequirepass(Users& users, const config::Config& config, bool is_shared, Logger* logger) {
   const bool login_was_needed = users.LoginNeeded();
   users.SetDefaultPassword(config.Text("requirepass"));
   if (login_was_needed && !users.LoginNeeded()) {
-    Warn(logger, fmt::format("An empty requirepass has removed the default user's password.{}",
-                             kOpenToAll));
+    Warn(logger,
+         "An empty requirepass has removed the default user's password. Clients can connect "
+         "without a password.");
   }
-  if (is_shared || !users.file_defines_default()) return;
-  Warn(logger, fmt::format("requirepass has changed the default user, but the aclfile '{}' "
-                           "defines that user. The next ACL LOAD or restart can undo the change "
-                           "unless you run ACL SAVE.",
-                           config.Text("aclfile")));
+  if (config.Text("aclfile").empty()) return;
+  StoredPasswords stored = users.stored_passwords();
+  stored.are_outdated =
+      !is_shared && !stored.hashes.empty() && stored.hashes != users.Default()->password_hashes();
+  if (stored.are_outdated) {
+    Warn(logger, fmt::format("requirepass has changed the default user, but the aclfile '{}' has "
+                             "its old password. Run ACL SAVE to keep the change at a restart.",
+                             config.Text("aclfile")));
+  }
+  users.set_stored_passwords(std::move(stored));
 }
 
 }  // namespace holdfast::acl

@@ -1,8 +1,8 @@
-// Both `requirepass` and a file may define the default user's password. A password in the file
-// takes precedence until CONFIG SET names the parameter. These functions warn whenever the outcome
-// is not what the operator is likely to expect.
+// Both `requirepass` and a file may define the default user's password. `requirepass` applies
+// whenever the file would leave that user without a password. A password in the file takes
+// precedence until CONFIG SET names the parameter.
 //
-// Any thread may call them. The logger may be null, and no warning contains a password.
+// Any thread may call these functions. The logger may be null, and no warning contains a password.
 #pragma once
 
 #include <span>
@@ -13,22 +13,14 @@
 
 namespace holdfast::acl {
 
-// ACL SAVE stores the default user even while there is no password. So if the entries of the
-// aclfile would let everybody do everything although `requirepass` is set, this adds that password
-// to them and returns true. Call it before the load, so that the server is not open even for a
-// moment.
-bool ProtectOpenDefaultUser(const Users& users, std::span<UserEntry> entries, LoadMode mode);
+// Loads the entries of a file. The default user gets the password of `requirepass` in the same
+// step, so that the server is not open even for a moment. That happens if the entries give it no
+// password, or only those that CONFIG SET has replaced.
+Users::Outcome LoadWithRequirepass(Users& users, std::span<UserEntry> entries, LoadMode mode);
 
-struct UserFileLoad {
-  bool login_was_needed = false;  // This is the state before the load.
-  bool added_password = false;    // This is the result of ProtectOpenDefaultUser.
-};
-// Call this after the aclfile has been loaded.
-void WarnAfterLoad(const Users& users, const config::Config& config, UserFileLoad load,
-                   Logger* logger);
-
-// Call this after the `user` lines of the conf file have been loaded.
-void WarnAfterConfUsers(const Users& users, const config::Config& config, Logger* logger);
+// Warns if a file has given the default user other passwords than `requirepass`, or disabled it.
+void WarnIfRequirepassIsOverridden(const Users& users, const config::Config& config,
+                                   Logger* logger);
 
 // Makes `requirepass` the only password of the default user, after CONFIG SET has named it.
 // `is_shared` says that a cluster stores the users, so that a restart does not undo the change.

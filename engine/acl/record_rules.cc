@@ -183,47 +183,70 @@ void AddNoPassword(bool no_password, Rules& rules) {
   rules.push_back('!' + hash);
 }
 
-// Whether the lists allow a command of one of the categories in `bits`.
-bool AllowsAnyOf(const UserRecord& record, const commands::CommandTable& table, uint32_t bits) {
+template <typename Predicate>
+bool AllowsAny(const UserRecord& record, const commands::CommandTable& table,
+               const Predicate& matches) {
   const CommandChoice choice(record);
   return !choice.none() && std::ranges::any_of(table.entries(), [&](const CommandEntry* entry) {
     const bool runs = entry->subcommands.empty() || entry->spec->handler != nullptr;
-    return runs && (entry->acl & bits) != 0 && choice.Allows(*entry);
+    return runs && matches(*entry) && choice.Allows(*entry);
   });
 }
 
-void NoteOmittedLists(const UserRecord& record, const commands::CommandTable& table,
-                      std::vector<std::string>& surprises) {
+// Whether the lists allow a command of one of the categories in `bits`.
+bool AllowsAnyOf(const UserRecord& record, const commands::CommandTable& table, uint32_t bits) {
+  return AllowsAny(record, table,
+                   [bits](const CommandEntry& entry) { return (entry.acl & bits) != 0; });
+}
+
+// Whether limits on keys and channels are worth nothing against the command.
+bool EscapesLimits(const CommandEntry& entry) {
+  const std::string_view name = entry.spec->name;
+  return (entry.acl & commands::AclByName("admin")) != 0 || name == "flushall" ||
+         name == "flushdb" || name == "swapdb";
+}
+
+// An omitted list allows everything, which would undo the limits that the record's other lists
+// set. This describes each such list, and the result is empty if there is none.
+std::string DangerousOmissions(const UserRecord& record, const commands::CommandTable& table) {
   const bool has_no_keys = record.no_keys.value_or(false);
-  const bool has_limited_keys = has_no_keys || !AllIncluded(record.read_keys, "allkeys") ||
-                                !AllIncluded(record.write_keys, "allkeys");
-  if (has_limited_keys && !record.categories && !record.commands &&
-      AllowsAnyOf(record, table, commands::AclByName("admin"))) {
-    surprises.emplace_back(
-        "may run administrative commands, which the limits on its keys do not restrict, because it "
-        "has neither IncludedCategories nor IncludedCommands. To deny commands such as ACL "
-        "SETUSER, "
-        "CONFIG SET and FLUSHALL, write ExcludedCategories: [dangerous]");
+  const bool limits_reads = has_no_keys || !AllIncluded(record.read_keys, "allkeys");
+  const bool limits_writes = has_no_keys || !AllIncluded(record.write_keys, "allkeys");
+  const bool limits_channels = !AllIncluded(record.channels, "allchannels") ||
+                               HasAll(record.excluded_channels, "allchannels");
+  const bool names_keys = has_no_keys || record.read_keys || record.write_keys;
+  const bool names_commands = record.categories || record.commands;
+  const auto allows = [&](std::string_view category) {
+    return AllowsAnyOf(record, table, commands::AclByName(category));
+  };
+  const bool writes_all = !has_no_keys && record.read_keys && !record.write_keys && allows("write");
+  std::string text;
+  const auto add = [&text](std::string_view omission) {
+    text.append(text.empty() ? "" : ". Also, ").append(omission);
+  };
+  if (writes_all)
+    add("it could write and delete every key. Add 'IncludedWriteKeys: []', or list its keys there");
+  if (!has_no_keys && !record.read_keys && limits_writes && allows("read"))
+    add("it could read every key. Add 'IncludedReadKeys: []', or list its keys there");
+  if (limits_channels && !names_keys && !names_commands && (allows("read") || allows("write"))) {
+    add("it could use every key. Add 'NoKeys: true', or list its keys in IncludedReadKeys and "
+        "IncludedWriteKeys");
   }
-  if (has_no_keys) return;
-  if (!record.categories && !record.excluded_categories && !record.commands &&
-      !record.excluded_commands && !record.read_keys && !record.write_keys) {
-    surprises.emplace_back(
-        "may run every command on every key, because it has neither Rules nor a list of commands "
-        "or keys. If this is intended, write IncludedCategories: [\"*\"]");
+  if ((limits_reads || limits_writes || limits_channels || writes_all) && !names_commands &&
+      AllowsAny(record, table, EscapesLimits)) {
+    add(fmt::format(
+        "it could run commands such as ACL SETUSER or FLUSHALL, which ignore limits on keys and "
+        "channels. Add {}, or 'IncludedCategories: [\"*\"]' to allow them",
+        record.excluded_categories ? "dangerous to ExcludedCategories"
+                                   : "'ExcludedCategories: [dangerous]'"));
   }
-  if (record.read_keys && !record.write_keys &&
-      AllowsAnyOf(record, table, commands::AclByName("write"))) {
-    surprises.emplace_back(
-        "may write and delete every key, because it has IncludedReadKeys but no IncludedWriteKeys. "
-        "For a read-only user, write ExcludedCategories: [write, dangerous]");
-  }
-  if (!record.read_keys && !AllIncluded(record.write_keys, "allkeys") &&
-      AllowsAnyOf(record, table, commands::AclByName("read"))) {
-    surprises.emplace_back(
-        "may read every key, because it has IncludedWriteKeys but no IncludedReadKeys. If this is "
-        "intended, write IncludedReadKeys: [\"*\"]");
-  }
+  return text;
+}
+
+bool HasNoLists(const UserRecord& record) {
+  return !record.categories && !record.excluded_categories && !record.commands &&
+         !record.excluded_commands && !record.read_keys && !record.write_keys &&
+         !record.no_keys.value_or(false);
 }
 
 void NoteRulePrefixes(const List& patterns, std::initializer_list<std::string_view> prefixes,
@@ -246,7 +269,11 @@ std::vector<std::string> SurprisesOf(const UserRecord& record, const commands::C
                                      bool adds) {
   std::vector<std::string> surprises;
   if (record.rules) return surprises;
-  if (!adds) NoteOmittedLists(record, table, surprises);
+  if (!adds && HasNoLists(record)) {
+    surprises.emplace_back(
+        "may run every command on every key, because it has neither Rules nor a list of commands "
+        "or keys. If this is intended, write IncludedCategories: [\"*\"]");
+  }
   if (CategoryBits(record.categories) != 0 && !AllowsAnyOf(record, table, UINT32_MAX)) {
     surprises.emplace_back(
         "gets no command from its lists except PING and ECHO. A command is allowed only if all of "
@@ -274,6 +301,9 @@ std::expected<Rules, std::string> RulesOf(const UserRecord& record,
     if (!AddChannels(record, adds, rules))
       return std::unexpected(
           "individual channels cannot be excluded; list the allowed channels instead");
+    if (const std::string omissions = adds ? "" : DangerousOmissions(record, table);
+        !omissions.empty())
+      return std::unexpected("an omitted list allows everything, so " + omissions);
   }
   if (record.enabled) rules.emplace_back(*record.enabled ? "on" : "off");
   if (record.no_password) AddNoPassword(*record.no_password, rules);

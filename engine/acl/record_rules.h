@@ -33,6 +33,7 @@ struct UserRecord {
 };
 
 // `adds`: the rules are for a user that has some; what the record does not say stays as it is.
+// Otherwise a record is refused if an omitted list would undo its limits on keys or channels.
 std::expected<std::vector<std::string>, std::string> RulesOf(const UserRecord& record,
                                                              const commands::CommandTable& table,
                                                              bool adds);

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "engine/session/client_state.h"
@@ -37,12 +39,25 @@ bool LogInIf(Session& session, const Users& users, std::string_view name, const 
 
 void Begin(Session& session, const Users& users) {
   const uint64_t generation = users.generation();
-  session.authenticated = !users.LoginNeeded();
+  session.authenticated = !MustLogIn(session, users);
   Take(session, users.Default(), generation);
+  if (!session.certificate_names) return;
+  for (const std::string& name : *session.certificate_names) {
+    if (LogInByCertificate(session, users, name)) return;
+  }
+}
+
+bool AcceptsLogin(const User& user, std::string_view password,
+                  const std::optional<std::vector<std::string>>& certificate_names) {
+  const bool is_foreign =
+      certificate_names && std::ranges::count(*certificate_names, user.name()) == 0;
+  return user.Accepts(password) && (user.needs_password() || !is_foreign);
 }
 
 bool LogIn(Session& session, const Users& users, std::string_view name, std::string_view password) {
-  return LogInIf(session, users, name, [&](const User& user) { return user.Accepts(password); });
+  return LogInIf(session, users, name, [&](const User& user) {
+    return AcceptsLogin(user, password, session.certificate_names);
+  });
 }
 
 bool LogInByCertificate(Session& session, const Users& users, std::string_view name) {
@@ -65,7 +80,9 @@ bool Refresh(Session& session, const Users& users) {
     Take(session, users.Default(), generation);
     return false;
   }
-  if (!session.authenticated) session.authenticated = !users.LoginNeeded();
+  // A script or a closing session is without a login only because its user was deleted.
+  if (!session.authenticated && !session.in_script && !session.close_after_reply)
+    session.authenticated = !MustLogIn(session, users);
   Take(session, std::move(user), generation);
   return session.authenticated;
 }

@@ -2,8 +2,11 @@
 // that runs the session's commands calls these functions.
 #pragma once
 
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/acl/request.h"
 #include "engine/acl/users.h"
@@ -13,10 +16,19 @@
 
 namespace holdfast::acl {
 
-// A client's that has just come, or sent RESET: the default user, logged in if that takes no
-// password. (One that never began or logged in is the program's that embeds the store, and may do
-// everything.)
+// Returns false if the session may act as the default user without logging in.
+inline bool MustLogIn(const commands::Session& session, const Users& users) {
+  return session.certificate_names.has_value() || users.LoginNeeded();
+}
+
+// Gives a client that has just connected, or sent RESET, its first user. That is the first enabled
+// user that its certificate names, or else the default user, who is logged in unless MustLogIn. (A
+// session that never began or logged in is that of the embedding program, and may do everything.)
 void Begin(commands::Session& session, const Users& users);
+// Returns whether the password lets a client log in as `user`. If the client's certificate decides
+// its user, it cannot become another user that has nopass, such as the open default user.
+bool AcceptsLogin(const User& user, std::string_view password,
+                  const std::optional<std::vector<std::string>>& certificate_names);
 // False: wrong name or password, or the user is disabled. The session stays what it was.
 bool LogIn(commands::Session& session, const Users& users, std::string_view name,
            std::string_view password);

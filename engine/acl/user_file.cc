@@ -49,6 +49,12 @@ Users::Outcome CheckReadable(const Users& users, const config::Config& config,
   return {};
 }
 
+// Whether only unsaved changes protect the default user.
+bool IsOpenAfterRestart(const Users& users, std::span<const UserEntry> entries) {
+  return users.LoginNeeded() && users.default_password_rule() == "nopass" &&
+         std::ranges::find(entries, kDefaultUser, &UserEntry::name) == entries.end();
+}
+
 // The reason alone, as Redis shows it: the path stands beside it already.
 std::string_view WhyNotOpened(const Error& error, const std::string& path) {
   const std::string_view message = error.message;
@@ -81,31 +87,36 @@ Users::Outcome LoadUsers(Users& users, const config::Config& config, const UserF
   std::vector<std::string> warnings;
   Entries entries = ParseUsers(users, file.name, file.text, mode, warnings);
   if (!entries) return std::unexpected(std::move(entries).error());
-  const UserFileLoad load{.login_was_needed = users.LoginNeeded(),
-                          .added_password = ProtectOpenDefaultUser(users, *entries, mode)};
-  if (auto loaded = users.Load(*entries, mode); !loaded) return loaded;
-  users.set_file_defines_default(std::ranges::find(*entries, kDefaultUser, &UserEntry::name) !=
-                                 entries->end());
-  if (logger != nullptr) {
-    for (const std::string& warning : warnings) logger->Write(LogLevel::kWarning, warning);
-  }
-  if (entries->empty() && logger != nullptr) {
-    logger->Write(
-        LogLevel::kWarning,
+  const bool login_was_needed = users.LoginNeeded();
+  if (auto loaded = LoadWithRequirepass(users, *entries, mode); !loaded) return loaded;
+  if (logger == nullptr) return {};
+  if (entries->empty()) {
+    warnings.push_back(
         fmt::format("The aclfile '{}' is empty: it defines no users.{}", file.name,
                     users.LoginNeeded() ? "" : " Clients can connect without a password."));
   }
-  WarnAfterLoad(users, config, load, logger);
+  if (login_was_needed && !users.LoginNeeded()) {
+    warnings.push_back(fmt::format(
+        "The aclfile '{}' gives the default user nopass. Clients can connect without a password.",
+        file.name));
+  } else if (IsOpenAfterRestart(users, *entries)) {
+    warnings.push_back(
+        fmt::format("The aclfile '{}' does not define the default user. Run ACL SAVE to keep that "
+                    "user's protection at a restart.",
+                    file.name));
+  }
+  for (const std::string& warning : warnings) logger->Write(LogLevel::kWarning, warning);
+  WarnIfRequirepassIsOverridden(users, config, logger);
   return {};
 }
 
-Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem& files,
-                         Logger* logger) {
+Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem& files) {
   const std::string path = config.Path("aclfile");
   const std::vector<Users::UserRef> all = users.All();
   for (const Users::UserRef& user : all) {
     if (!ReadsBack(users, *user)) return std::unexpected(WhyNotReadBack(users, *user));
   }
+  if (auto known = CheckCommandsOfNextStart(users, config, files, all); !known) return known;
   std::string text;
   if (HoldsRecords(path)) {
     auto records = WriteUserRecords(all, EndsWithWord(path, ".json"));
@@ -117,11 +128,8 @@ Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem&
   if (auto readable = CheckReadable(users, config, all, text); !readable) return readable;
   if (auto saved = config::ReplaceFile(files, path, text); !saved)
     return std::unexpected(saved.error().message);
-  users.set_file_defines_default(true);
-  if (const std::string late = RuleOfLateCommand(users, all); !late.empty() && logger != nullptr) {
-    logger->Write(LogLevel::kWarning,
-                  "ACL SAVE: " + late + ". The next start fails unless loadmodule adds it.");
-  }
+  const auto saved_default = std::ranges::find(all, kDefaultUser, &User::name);
+  users.set_stored_passwords({.hashes = (*saved_default)->password_hashes()});
   return {};
 }
 
@@ -138,8 +146,8 @@ Users::Outcome StartUsers(Users& users, const config::Config& config, FileSystem
         "the two");
   }
   if (has_file) return LoadUsers(users, config, files, LoadMode::kAll, logger);
-  if (auto loaded = LoadConfUsers(users, config, config.directives()); !loaded) return loaded;
-  WarnAfterConfUsers(users, config, logger);
+  if (auto loaded = LoadConfUsers(users, config.directives()); !loaded) return loaded;
+  WarnIfRequirepassIsOverridden(users, config, logger);
   return {};
 }
 

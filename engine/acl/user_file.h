@@ -32,8 +32,7 @@ std::expected<std::string, std::string> ReadUserFile(const config::Config& confi
 Users::Outcome LoadUsers(Users& users, const config::Config& config, const UserFile& file,
                          LoadMode mode, Logger* logger);
 // The file is replaced as a whole: a crash or a full disk leaves the old one. The old file also
-// stays if LoadUsers would refuse the new one or read other users from it.
-Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem& files,
-                         Logger* logger = nullptr);
+// stays if the next start would refuse the new one or read other users from it.
+Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem& files);
 
 }  // namespace holdfast::acl

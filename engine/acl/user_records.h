@@ -1,5 +1,5 @@
-// Reads and writes users as a list of records in YAML or JSON. The field names are SugarDB's, so
-// its files load unchanged, and they grant no more permissions than they did there:
+// Reads and writes users as a list of records in YAML or JSON. The field names are SugarDB's, and
+// its files grant no more permissions than they did there:
 //
 //   - Username: alice
 //     Enabled: true
@@ -11,8 +11,9 @@
 //     IncludedWriteKeys: ["orders:*"]
 //     IncludedPubSubChannels: ["*"]
 //
-// An omitted list allows everything, and an empty list allows nothing. NoKeys and NoPassword must
-// be set explicitly. Instead of the lists, a record may have `Rules` in the syntax of ACL SETUSER,
+// An omitted list allows everything, and an empty list allows nothing. A record is refused if an
+// omitted list would undo its limits on keys or channels. NoKeys and NoPassword must be set
+// explicitly. Instead of the lists, a record may have `Rules` in the syntax of ACL SETUSER,
 // which is what ACL SAVE writes. Field names are case-insensitive, and unknown or repeated fields
 // are refused. Any thread may call these pure functions.
 #pragma once

@@ -111,6 +111,16 @@ void Users::set_default_password_rule(std::string rule) {
   default_password_rule_ = std::move(rule);
 }
 
+StoredPasswords Users::stored_passwords() const {
+  const std::lock_guard lock(mutex_);
+  return stored_passwords_;
+}
+
+void Users::set_stored_passwords(StoredPasswords stored) {
+  const std::lock_guard lock(mutex_);
+  stored_passwords_ = std::move(stored);
+}
+
 // Who has a right to all keys or channels loses nothing by a rule that adds some.
 Users::Outcome Users::Build(const UserEntry& entry, LoadMode mode, std::vector<User>& built) const {
   const auto known = mode == LoadMode::kMerge ? users_.find(entry.name) : users_.end();
@@ -141,9 +151,6 @@ Users::Outcome Users::Load(std::span<const UserEntry> entries, LoadMode mode) {
     std::set<std::string_view> kept = {kDefaultUser};
     for (const UserEntry& entry : entries) kept.insert(entry.name);
     std::erase_if(users_, [&kept](const auto& known) { return !kept.contains(known.first); });
-    User fresh = User::Default(table_);
-    static_cast<void>(fresh.Apply(default_password_rule_));
-    Put(std::move(fresh));
   }
   for (User& user : built) Put(std::move(user));
   Publish();

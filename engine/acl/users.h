@@ -30,9 +30,15 @@ struct UserEntry {
 };
 
 enum class LoadMode : uint8_t {
-  kAll,      // The entries replace all users. If they lack the default user, it is created anew.
+  kAll,      // The entries replace all users. If they lack the default user, it stays as it is.
   kReplace,  // The entries replace the users of the same names, and the other users stay.
   kMerge,    // The rules of the entries are added to the users of the same names.
+};
+
+// The passwords that the aclfile gave the default user when it was last loaded or saved.
+struct StoredPasswords {
+  std::vector<std::string> hashes;
+  bool are_outdated = false;  // CONFIG SET requirepass has replaced them since.
 };
 
 class Users {
@@ -61,8 +67,7 @@ class Users {
   Outcome Change(std::string_view name, std::span<const std::string_view> rules);
   // Returns false if there is no such user. `name` must not be that of the default user.
   bool Delete(std::string_view name);
-  // Applies `requirepass`. An empty string means that no password is needed. The password also
-  // applies to the new default user that a later Load creates when its entries do not define one.
+  // Applies `requirepass`. An empty string means that no password is needed.
   void SetDefaultPassword(std::string_view password);
   // Returns that password as a rule, which is "nopass", or "#" and its hash. The setter changes no
   // user.
@@ -81,9 +86,8 @@ class Users {
     new_have_all_channels_.store(all, std::memory_order_relaxed);
   }
 
-  // Returns whether the aclfile defined the default user when it was last loaded or saved.
-  bool file_defines_default() const { return file_defines_default_.load(); }
-  void set_file_defines_default(bool defines) { file_defines_default_.store(defines); }
+  StoredPasswords stored_passwords() const;
+  void set_stored_passwords(StoredPasswords stored);
   // Commands with a lower index existed when the store loaded its users at the start.
   size_t commands_at_start() const { return commands_at_start_.load(); }
   void set_commands_at_start(size_t count) { commands_at_start_.store(count); }
@@ -104,10 +108,10 @@ class Users {
   std::atomic<bool> login_needed_{false};
   // All threads read the members above, so the mutex that logins take is in another cache line.
   alignas(64) mutable std::mutex mutex_;
-  Map users_;  // It is guarded by mutex_, as are the next two members.
+  Map users_;  // It is guarded by mutex_, as are the next three members.
   uint64_t next_id_ = 1;
   std::string default_password_rule_ = "nopass";  // It is derived from `requirepass`.
-  std::atomic<bool> file_defines_default_{false};
+  StoredPasswords stored_passwords_;
   std::atomic<size_t> commands_at_start_{SIZE_MAX};
   DenialLog denials_;
 };

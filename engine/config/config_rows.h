@@ -184,6 +184,9 @@ inline constexpr ConfigRow kRows[] = {
          "Lowest severity that is written to the server log."),
     Text("logfile", "", "", kImmutable,
          "Path of the server log. If empty, the server logs to standard output."),
+    Bool("hide-user-data-from-log", "", false, 0,
+         "Leave the names of keys out of the server log, except in reports of data that cannot be "
+         "loaded or applied."),
     Bool("syslog-enabled", "", false, kImmutable | kInert, "log to syslog"),
     Text("syslog-ident", "", "holdfast", kImmutable | kInert, "name in syslog"),
     Enum("syslog-facility", "", kSyslogFacilityNames, 16, kImmutable | kInert,
@@ -639,7 +642,7 @@ inline constexpr ConfigRow kRows[] = {
          "Whether clients must present a certificate."),
     Enum("tls-auth-clients-user", "", kTlsUserNames, 0, 0,
          "The field of a client certificate that contains a user name. The client is authenticated "
-         "as that user."),
+         "as that user, and must log in if there is no such enabled user."),
     Int("tls-auto-reload-interval", "", 0, INT_MAX, 0, 0,
         "Seconds between checks for replaced TLS files, which are then reloaded. 0 disables the "
         "checks."),
@@ -659,6 +662,9 @@ inline constexpr ConfigRow kRows[] = {
          "The certificate for outgoing connections. If it is empty, `tls-cert-file` is used."),
     Text("tls-client-key-file", "", "", kFile, "The private key of `tls-client-cert-file`."),
     Text("tls-client-key-file-pass", "", "", kSensitive, "The password of `tls-client-key-file`."),
+    Text("tls-expected-peer-name", "", "", 0,
+         "Host names or IP addresses, separated by spaces. The certificate of a primary, of the "
+         "source of an import, or of the target of MIGRATE must have one of them."),
     Bool("tls-replication", "", false, 0, "Use TLS for the connection to the primary."),
     Bool("tls-cluster", "", false, 0,
          "Use TLS for the connections of MIGRATE. The nodes of a cluster always use TLS."),

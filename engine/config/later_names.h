@@ -63,7 +63,6 @@ inline constexpr LaterName kLaterNames[] = {
     {"hash-rdb-load-min-template-entries", ""},
     {"hash-rdb-load-template-disassembly-threshold", ""},
     {"hash-seed", ""},
-    {"hide-user-data-from-log", ""},
     {"import-mode", ""},
     {"io-threads-always-active", ""},
     {"key-memory-histograms", ""},
@@ -94,7 +93,6 @@ inline constexpr LaterName kLaterNames[] = {
     {"slowlog-entry-max-string-len", ""},
     {"stream-idmp-duration", ""},
     {"stream-idmp-maxsize", ""},
-    {"tls-expected-peer-name", ""},
     {"vset-force-single-threaded-execution", ""},
 };
 

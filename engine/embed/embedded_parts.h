@@ -47,8 +47,8 @@ class EmbeddedParts {
   SystemClock clock_;
   SystemRandom random_;
   aof::PosixFileSystem file_system_;
-  TcpDialer dialer_;
   config::Config config_;
+  TcpDialer dialer_{config_};
   StoreParts parts_;
 };
 

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "aof/format/request_parser.h"
+#include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
 #include "engine/core/core.h"
 #include "engine/execution/executor.h"
@@ -30,7 +31,7 @@ inline aof::RequestLimits RequestLimitsFor(Core& core, const commands::Session& 
 // Returns the limits for the session's next requests, and logs it in if no password is needed.
 // CONFIG SET may have changed both since its last request.
 inline aof::RequestLimits RefreshLoginAndLimits(Core& core, commands::Session& session) {
-  if (!session.authenticated) session.authenticated = !core.users().LoginNeeded();
+  if (!session.authenticated) session.authenticated = !acl::MustLogIn(session, core.users());
   return RequestLimitsFor(core, session);
 }
 

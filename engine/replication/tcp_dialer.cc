@@ -161,6 +161,12 @@ Result<std::unique_ptr<commands::Link>> TcpDialer::Dial(const commands::Endpoint
     return MakeError(ErrorCode::kUnsupported,
                      "an embedded store cannot open TLS connections: use holdfast-server");
   }
+  if (!config_.Text("tls-expected-peer-name").empty()) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     "tls-expected-peer-name cannot be verified without TLS: set tls-replication "
+                     "to yes (tls-cluster for MIGRATE, a rediss:// URL for an import), or remove "
+                     "the name");
+  }
   return std::make_unique<TcpLink>(HF_TRY(Socket::Connect(endpoint, io_timeout)));
 }
 

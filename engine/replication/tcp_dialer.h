@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/commands/network.h"
+#include "engine/config/config.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -36,10 +37,16 @@ class Socket {
 };
 
 // The dialer of an embedded store. It refuses TLS, because the library does not link libssl.
+// It also refuses to connect while tls-expected-peer-name is set, because it cannot verify that.
 class TcpDialer final : public commands::Dialer {
  public:
+  explicit TcpDialer(const config::Config& config) : config_(config) {}
+
   Result<std::unique_ptr<commands::Link>> Dial(const commands::Endpoint& endpoint, bool tls,
                                                const commands::IoTimeout& io_timeout) override;
+
+ private:
+  const config::Config& config_;
 };
 
 }  // namespace holdfast

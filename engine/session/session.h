@@ -187,8 +187,9 @@ struct Session {
   int64_t created_ms = 0;  // of the monotonic clock
   ClientConnection* connection = nullptr;
   std::string peer_address;  // of a client whose command runs without its connection
-  // The users that the client's certificate names. A cluster node checks them again (see Login).
-  std::vector<std::string> certificate_names;
+  // The users that the client's certificate names, which may be none. It is set only if
+  // `tls-auth-clients-user` applies to the client, which then never falls back to the default user.
+  std::optional<std::vector<std::string>> certificate_names;
   int database = 0;
   int protocol = 2;
   // Rights (engine/acl/sessions.h). Null: the program that embeds the store, which may do

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/acl/sessions.h"
 #include "engine/acl/users.h"
 #include "engine/store.h"
 #include "holdfast/text.h"
@@ -60,14 +61,16 @@ UserRef LogInWithPassword(Store& store, const Peer& peer, std::string_view autho
   if (!credentials) return nullptr;
   if (credentials->user.empty()) credentials->user = acl::kDefaultUser;
   UserRef user = store.core().users().Find(credentials->user);
-  if (user != nullptr && user->Accepts(credentials->password)) return user;
+  if (user != nullptr && acl::AcceptsLogin(*user, credentials->password, peer.certificate_users))
+    return user;
   LogDenial(store, peer,
             {.reason = acl::Denied::kAuthentication, .object = "AUTH", .user = credentials->user});
   return nullptr;
 }
 
 UserRef UserOfCertificate(const acl::Users& users, const Peer& peer) {
-  for (const std::string& name : peer.certificate_users) {
+  if (!peer.certificate_users) return nullptr;
+  for (const std::string& name : *peer.certificate_users) {
     if (UserRef user = users.Find(name); user != nullptr && user->enabled()) return user;
   }
   return nullptr;
@@ -98,7 +101,7 @@ std::expected<Permissions, Response> Authorize(Store& store, const Request& requ
   const bool has_password = !request.authorization.empty();
   UserRef user = has_password ? LogInWithPassword(store, peer, request.authorization)
                               : UserOfCertificate(users, peer);
-  const bool is_anonymous = !has_password && user == nullptr;
+  const bool is_anonymous = !has_password && !peer.certificate_users;
   if (is_anonymous) {
     user = users.Default();
     if (!user->enabled() || user->needs_password()) return LoginRequired();

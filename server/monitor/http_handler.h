@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,8 @@ struct Peer {
   std::string local_address;
   bool uses_tls = false;
   bool has_certificate = false;  // The client has shown one from a trusted authority.
-  std::vector<std::string> certificate_users = {};  // See `tls-auth-clients-user`.
+  // It is set if `tls-auth-clients-user` applies to the client.
+  std::optional<std::vector<std::string>> certificate_users = {};
 };
 
 // It must be called once, at once or later. It does nothing if the connection has been closed.

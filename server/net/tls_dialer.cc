@@ -71,7 +71,9 @@ class TlsLink final : public commands::Link {
 
 }  // namespace
 
-TlsDialer::TlsDialer(const config::Config& config) : config_(config) { NoteCaFolders(); }
+TlsDialer::TlsDialer(const config::Config& config) : config_(config), plain_(config) {
+  NoteCaFolders();
+}
 
 void TlsDialer::NoteCaFolders() {
   const tls::Settings settings = tls::Settings::ForDialling(config_);
@@ -89,6 +91,8 @@ Result<std::unique_ptr<commands::Link>> TlsDialer::Dial(const commands::Endpoint
                      "certificate can be verified");
   }
   std::shared_ptr<const tls::Context> context = HF_TRY(tls::Context::Make(settings, ca_rules_));
+  if (!context->misnamed_cas().empty())
+    return MakeError(ErrorCode::kInvalidArgument, context->misnamed_cas());
   auto link =
       std::make_unique<TlsLink>(HF_TRY(Socket::Connect(endpoint, io_timeout)), std::move(context));
   HF_TRY_STATUS(link->Handshake(io_timeout));

@@ -35,7 +35,8 @@ bool TlsDoor::IsWanted() const {
 Status TlsDoor::Load() {
   const std::lock_guard turn(loading_);
   if (!IsWanted()) {
-    if (!config_.Text("tls-cert-file").empty() && !MetricsUseTls(config_)) {
+    const bool dials_with_tls = config_.Bool("tls-replication") || config_.Bool("tls-cluster");
+    if (!config_.Text("tls-cert-file").empty() && !MetricsUseTls(config_) && !dials_with_tls) {
       logger_.Write(LogLevel::kWarning,
                     "tls-cert-file is set, but tls-port is 0: no connection uses TLS, and the "
                     "tls-* parameters have no effect");
@@ -46,6 +47,9 @@ Status TlsDoor::Load() {
   const tls::Settings settings = tls::Settings::From(config_);
   const std::string files = settings.FileStamp();
   const auto made = HF_TRY(tls::Context::Make(settings, kept_->ca_folders));
+  // A reload goes on, or else the previous context would keep trusting a retired last authority.
+  if (context_ == nullptr && !made->misnamed_cas().empty())
+    return MakeError(ErrorCode::kInvalidArgument, made->misnamed_cas());
   // Those in use may have expired since: that is no reason to refuse another setting.
   const bool is_new = context_ == nullptr || context_->credentials() != made->credentials();
   for (const tls::Credentials& shown : made->credentials()) {

@@ -55,14 +55,13 @@ void TlsHandshakes::AbortOldest() {
 }
 
 // A client with a certificate from a trusted CA is exempt from protected mode. The certificate may
-// also name the user that the client is logged in as.
+// also decide which user the client is logged in as, if any.
 void TlsHandshakes::Admit(Connection& connection) {
   tls::Channel& channel = *connection.channel();
   if (connection.addresses().twin) return AdmitTwin(connection);
-  for (const std::string& name : channel.UserNames()) {
-    if (acl::LogInByCertificate(connection.session(), store_.core().users(), name)) break;
-  }
-  if (store_.core().role() != nullptr) connection.session().certificate_names = channel.UserNames();
+  commands::Session& session = connection.session();
+  session.certificate_names = channel.UserNames();
+  if (session.certificate_names) acl::Begin(session, store_.core().users());
   if (channel.HasPeerCertificate() || !IsProtectedFrom(connection.addresses(), store_)) return;
   store_.statistics().rejected_connections.fetch_add(1, std::memory_order_relaxed);
   connection.output().AppendPush(kProtectedReply);

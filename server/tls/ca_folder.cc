@@ -51,6 +51,19 @@ bool IsNamedAfter(const std::string& path, const Certificate& certificate) {
   return FileNameOf(path).starts_with(hash);
 }
 
+// Operators retire an authority by renaming its file, and editors and packages leave old copies.
+CaFiles ChooseByEnding(const std::vector<std::string>& members) {
+  CaFiles files{.trusted = {}, .passed_over = {}, .lacks_hash_names = true};
+  for (const std::string& path : members) {
+    if (path.ends_with(".crt") || path.ends_with(".pem")) {
+      files.trusted.push_back(path);
+    } else if (!CertificatesOfFile(path).empty()) {
+      files.passed_over.push_back(path);
+    }
+  }
+  return files;
+}
+
 }  // namespace
 
 bool CaFolderRules::NeedsHashNames(const std::string& folder) {
@@ -62,9 +75,8 @@ bool CaFolderRules::NeedsHashNames(const std::string& folder) {
 }
 
 CaFiles CaFolderRules::ChooseFiles(const std::string& folder) {
-  std::vector<std::string> members = MembersOf(folder);
-  if (!NeedsHashNames(folder))
-    return {.trusted = std::move(members), .passed_over = {}, .lacks_hash_names = true};
+  const std::vector<std::string> members = MembersOf(folder);
+  if (!NeedsHashNames(folder)) return ChooseByEnding(members);
   CaFiles files;
   std::set<std::string> fingerprints;
   std::vector<std::string> others;

@@ -244,22 +244,20 @@ std::string Channel::PeerName() const {
 
 std::string Channel::CertificateProblem() const {
   const long verdict = session_ == nullptr ? X509_V_OK : SSL_get_verify_result(session_);
+  if (verdict == X509_V_ERR_HOSTNAME_MISMATCH) {
+    return "the certificate has none of the names in tls-expected-peer-name; if this is the right "
+           "server, add one of its names there";
+  }
   return verdict == X509_V_OK ? "" : X509_verify_cert_error_string(verdict);
 }
 
-std::vector<std::string> Channel::UserNames() const {
-  if (!HasPeerCertificate()) return {};
+std::optional<std::vector<std::string>> Channel::UserNames() const {
+  if (!HasPeerCertificate() || context_->user_from() == UserFrom::kNowhere) return std::nullopt;
   X509* certificate = SSL_get0_peer_certificate(session_);
-  switch (context_->user_from()) {
-    case UserFrom::kCommonName:
-      if (std::string name = CommonNameOf(certificate); !name.empty()) return {std::move(name)};
-      break;
-    case UserFrom::kUri:
-      return Uris(certificate);
-    case UserFrom::kNowhere:
-      break;
-  }
-  return {};
+  if (context_->user_from() == UserFrom::kUri) return Uris(certificate);
+  std::vector<std::string> names;
+  if (std::string name = CommonNameOf(certificate); !name.empty()) names.push_back(std::move(name));
+  return names;
 }
 
 }  // namespace holdfast::server::tls

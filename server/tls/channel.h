@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -62,8 +63,9 @@ class Channel {
   std::string PeerName() const;
   // Why the peer's certificate was rejected. It is empty if it was not.
   std::string CertificateProblem() const;
-  // Of the client's certificate, those that may name its user, in the order to be tried.
-  std::vector<std::string> UserNames() const;
+  // The names in the client's certificate that may be its user, in the order to be tried. The
+  // result is null if the client has no certificate, or if certificates do not name users.
+  std::optional<std::vector<std::string>> UserNames() const;
 
   // Somebody else keeps the socket open: no goodbye.
   void LeaveOpen() { says_goodbye_ = false; }

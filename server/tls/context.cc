@@ -4,9 +4,11 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -50,39 +52,50 @@ Result<uint64_t> RefusedProtocols(std::string_view text) {
   return refused;
 }
 
-// Returns how many of the authorities are valid today. Adds a warning for each file of a folder
-// that is passed over, or that is trusted without a hash name.
-Result<size_t> Trust(X509_STORE* store, const Settings& settings, const std::string& path,
-                     CaFolderRules& ca_rules, std::vector<std::string>& warnings) {
+struct TrustedCas {
+  size_t count = 0;
+  size_t valid = 0;                           // These are within their dates today.
+  std::vector<std::string> passed_over = {};  // There is a warning for each file of a folder.
+  std::string misnamed = {};  // It is one of those files whose folder has no hash names.
+};
+
+Status Trust(X509_STORE* store, const std::string& path, CaFolderRules& ca_rules,
+             TrustedCas& trusted) {
   std::error_code failed;
   const bool folder = std::filesystem::is_directory(path, failed);
   const CaFiles files = folder ? ca_rules.ChooseFiles(path) : CaFiles{{path}, {}};
   for (const std::string& file : files.passed_over) {
-    warnings.push_back(fmt::format(
-        "{} is ignored: its directory has or had hashed file names, so only certificates "
-        "with a matching hashed name are trusted (see 'openssl rehash')",
-        file));
+    trusted.passed_over.push_back(fmt::format(
+        "{} is ignored: {}", file,
+        files.lacks_hash_names
+            ? "in a directory without hashed file names, only *.crt and *.pem are trusted"
+            : "its directory has or had hashed file names, so only certificates with a matching "
+              "hashed name are trusted (see 'openssl rehash')"));
+    if (files.lacks_hash_names) trusted.misnamed = file;
   }
-  size_t valid = 0;
   for (const std::string& file : files.trusted) {
     const auto pem = ReadPem(file);
     const auto found = pem ? CertificatesIn(*pem, file) : std::unexpected(pem.error());
     if (!found && folder) continue;  // a key, or somebody's notes
     if (!found) return std::unexpected(found.error());
-    // A node refuses a context that has warnings, and its authorities have no counterpart in Redis.
-    if (files.lacks_hash_names && !settings.between_peers) {
-      warnings.push_back(fmt::format(
-          "{} is trusted as a CA: its directory has no hashed file names, so every certificate in "
-          "it is trusted. To stop trusting this CA, move the file out of the directory",
-          file));
-    }
     for (const Certificate& ca : *found) {
       if (X509_STORE_add_cert(store, ca.get()) != 1)
         return Refuse(fmt::format("{}: {}", file, LastReason()));
-      if (CheckTime(ca, file)) ++valid;
+      ++trusted.count;
+      if (CheckTime(ca, file)) ++trusted.valid;
     }
   }
-  return valid;
+  return {};
+}
+
+// OpenSSL would take a name that begins with a dot for all names of that domain.
+bool HasName(X509* certificate, const std::string& name) {
+  constexpr int kNoAddress = -2;
+  const int has_address = X509_check_ip_asc(certificate, name.c_str(), 0);
+  if (has_address != kNoAddress) return has_address == 1;
+  return !name.empty() && !name.starts_with('.') &&
+         X509_check_host(certificate, name.data(), name.size(),
+                         X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
 }
 
 }  // namespace
@@ -171,7 +184,7 @@ Status Context::SetRules(const Settings& settings) {
 
 // They are read even if clients show no certificates: the server's own chain may lack some.
 Status Context::SetCas(const Settings& settings, CaFolderRules& ca_rules) {
-  size_t valid = 0;
+  TrustedCas trusted;
   for (const std::string& path : settings.ca_paths) {
     std::error_code failed;
     if (std::ranges::count(settings.optional_ca_paths, path) != 0 &&
@@ -180,29 +193,49 @@ Status Context::SetCas(const Settings& settings, CaFolderRules& ca_rules) {
           fmt::format("{} in tls-ca-cert-dir is ignored: it does not exist", path));
       continue;
     }
-    valid +=
-        HF_TRY(Trust(SSL_CTX_get_cert_store(context_), settings, path, ca_rules, without_effect_));
+    HF_TRY_STATUS(Trust(SSL_CTX_get_cert_store(context_), path, ca_rules, trusted));
     // Where c_rehash has run, authorities that come later are found as well.
     if (std::filesystem::is_directory(path, failed))
       SSL_CTX_load_verify_dir(context_, path.c_str());
   }
+  // A node refuses a context that has warnings, and a retired file is no reason for that.
+  if (!settings.between_peers || trusted.misnamed.empty() || trusted.count == 0)
+    std::ranges::move(trusted.passed_over, std::back_inserter(without_effect_));
   if (settings.client_certificates == ClientCertificates::kNone) {
-    if (settings.user_from != UserFrom::kNowhere) {
-      without_effect_.emplace_back(
-          "tls-auth-clients-user has no effect, because tls-auth-clients is no");
-    }
-    return {};
+    if (settings.user_from == UserFrom::kNowhere) return {};
+    return Refuse(
+        "tls-auth-clients-user needs client certificates: set tls-auth-clients to yes, or "
+        "tls-auth-clients-user to off");
   }
   if (settings.ca_paths.empty()) {
     return Refuse(
         "Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-auth-clients is "
         "enabled!");
   }
-  has_ca_ = valid > 0;
+  has_ca_ = trusted.valid > 0;
+  if (trusted.count == 0 && !trusted.misnamed.empty()) {
+    misnamed_cas_ = fmt::format(
+        "no CA certificate is trusted, because only *.crt and *.pem count in the directory of {}: "
+        "give the files of your CAs such names",
+        trusted.misnamed);
+  }
   const bool needed = settings.client_certificates == ClientCertificates::kNeeded;
   SSL_CTX_set_verify(context_, SSL_VERIFY_PEER | (needed ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                      nullptr);
+  peer_names_ = settings.peer_names;
+  if (!peer_names_.empty()) SSL_CTX_set_cert_verify_callback(context_, VerifyPeer, this);
   return {};
+}
+
+// OpenSSL's list of expected hosts cannot hold addresses as alternatives, so each is checked here.
+int Context::VerifyPeer(x509_store_ctx_st* check, void* context) {
+  if (X509_verify_cert(check) != 1) return 0;
+  const auto is_shown = [check](const std::string& name) {
+    return HasName(X509_STORE_CTX_get0_cert(check), name);
+  };
+  if (std::ranges::any_of(static_cast<const Context*>(context)->peer_names_, is_shown)) return 1;
+  X509_STORE_CTX_set_error(check, X509_V_ERR_HOSTNAME_MISMATCH);
+  return 0;
 }
 
 void Context::SetSessions(const Settings& settings) {

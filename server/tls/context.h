@@ -15,6 +15,7 @@
 
 struct ssl_ctx_st;
 struct ssl_st;
+struct x509_store_ctx_st;
 
 namespace holdfast::server::tls {
 
@@ -34,6 +35,8 @@ class Context {
   const std::vector<Credentials>& credentials() const { return credentials_; }
   // What keeps clients away today, and settings or files that have no effect.
   std::vector<std::string> Warnings() const;
+  // It is empty unless no authority is trusted because the files of a folder have the wrong names.
+  const std::string& misnamed_cas() const { return misnamed_cas_; }
   // It is empty unless nodes with the same authorities would reject the certificate.
   const std::string& rejection_by_peers() const { return rejection_by_peers_; }
 
@@ -43,13 +46,16 @@ class Context {
   Status SetCas(const Settings& settings, CaFolderRules& ca_rules);
   Status SetCertificates(const Settings& settings);
   void SetSessions(const Settings& settings);
+  static int VerifyPeer(x509_store_ctx_st* check, void* context);
   static int ChooseCertificate(ssl_st* session, void* context);
 
   ssl_ctx_st* context_;
   std::vector<Credentials> credentials_;
   UserFrom user_from_ = UserFrom::kNowhere;
   bool has_ca_ = true;
+  std::string misnamed_cas_;
   std::string rejection_by_peers_;
+  std::vector<std::string> peer_names_;
   std::vector<std::string> without_effect_;  // warnings
 };
 

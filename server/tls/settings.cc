@@ -81,6 +81,10 @@ Settings Settings::ForDialling(const config::Config& config) {
   if (dialling.certificates.front().certificate.empty()) dialling.certificates.clear();
   dialling.client_certificates = ClientCertificates::kNeeded;  // This turns verification on.
   dialling.user_from = UserFrom::kNowhere;
+  // Empty names stay in the list, so that a value of nothing but spaces matches no certificate.
+  const std::string names = config.Text("tls-expected-peer-name");
+  for (const auto name : std::views::split(names, ' '))
+    dialling.peer_names.emplace_back(name.begin(), name.end());
   dialling.dh_file.clear();
   dialling.caches_sessions = false;
   dialling.dials = true;

@@ -26,6 +26,8 @@ struct Settings {
   std::vector<std::string> optional_ca_paths;
   ClientCertificates client_certificates = ClientCertificates::kNeeded;
   UserFrom user_from = UserFrom::kNowhere;
+  // If there are any, the other end's certificate must have one of these names or addresses.
+  std::vector<std::string> peer_names;
   std::string protocols;
   std::string ciphers;
   std::string ciphersuites;
@@ -43,8 +45,8 @@ struct Settings {
   // For both ends of a connection between nodes. Each end verifies the other's chain, but no host
   // name. Sessions are not resumed.
   static Settings ForPeers(CertificateFiles files, std::string ca);
-  // For the connections that the server opens to a primary or for MIGRATE. As in Redis, the other
-  // server's chain is verified, but not its host name. A certificate is optional.
+  // For the connections that the server opens to a primary or for MIGRATE. The other server's
+  // chain is verified, and its name if tls-expected-peer-name is set. A certificate is optional.
   static Settings ForDialling(const config::Config& config);
   // Of every file that these name: differs once one of them has been replaced.
   std::string FileStamp() const;

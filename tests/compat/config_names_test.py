@@ -41,6 +41,8 @@ OURS_ALONE = {
     "set-max-listpack-value",
     # Valkey 9.1's.
     "tls-auth-clients-user", "tls-auto-reload-interval", "unixsocketgroup",
+    # Redis 8's.
+    "hide-user-data-from-log", "tls-expected-peer-name",
 }
 
 # Other defaults, and why.

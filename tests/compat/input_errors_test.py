@@ -190,8 +190,11 @@ def case_warnings_about_users(binary, folder):
         expect(server.output(), "line 4: invalid JSON: JSON allows no comma before ']'. The file "
                "was read as YAML" in server.output())
         write(folder, "users.json", '[\n{"Username": "r", "IncludedReadKeys": ["shop:*"]}]')
+        reply = str(client.command("ACL", "LOAD"))
+        expect(reply, "line 2: user 'r'" in reply and "Add 'IncludedWriteKeys: []'" in reply)
+        write(folder, "users.json", '[\n{"Username": "r", "IncludedCategories": ["read"]}]')
         client.must("ACL", "LOAD")
-        expect(server.output(), "line 2: user 'r' may write and delete" in server.output())
+        expect(server.output(), "line 2: user 'r' gets no command" in server.output())
 
 
 def case_lua_module_saved_in_many_ways(binary, folder):

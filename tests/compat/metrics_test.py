@@ -298,6 +298,9 @@ def case_tls(binary, folder):
         expect("it is no login by itself", status("/metrics", certified) == 401)
         client.must("CONFIG", "SET", "tls-auth-clients-user", "CN")
         expect("it can name the user", status("/metrics", certified) == 200)
+        client.must("CONFIG", "SET", "requirepass", "")
+        client.must("ACL", "SETUSER", "scraper", "off")
+        expect("a disabled user is not the default user", status("/metrics", certified) == 401)
         expect("a key that does not fit is refused", "Unable to update TLS"
                in client.command("CONFIG", "SET", "tls-cert-file", renewed[0]))
         client.must("CONFIG", "SET", "tls-cert-file", renewed[0], "tls-key-file", renewed[1])

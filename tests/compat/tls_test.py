@@ -75,6 +75,14 @@ class Setup:
         return False
 
 
+def refusal(setup, *flags):
+    try:
+        setup.server(*flags).stop()
+    except ServerFailed as failed:
+        return str(failed)
+    return "it started"
+
+
 def shown_name(port, name, folder):
     """The common name of the certificate that a client gets who asks for `name`."""
     context = client_context()
@@ -147,7 +155,7 @@ def case_hashed_folder(setup, _):
 
 
 def case_last_hash_name(setup, _):
-    """A reload keeps requiring hash names. A start without any names the files that it trusts."""
+    """A reload keeps requiring hash names, and a start without any ignores a renamed file."""
     authority = Authority(setup.folder, "last")
     client = authority.sign("of-last")
     folder = os.path.join(setup.folder, "one-authority")
@@ -163,8 +171,26 @@ def case_last_hash_name(setup, _):
             expect("retired", setup.is_refused(client) and "last.crt is ignored" in server.output())
     os.rename(os.path.join(folder, "last.crt"), os.path.join(folder, "last.disabled"))
     with setup.server("--tls-ca-cert-dir", folder) as server:
-        expect("trusted with a warning",
-               not setup.is_refused(client) and "last.disabled is trusted" in server.output())
+        expect("renamed",
+               setup.is_refused(client) and "last.disabled is ignored" in server.output())
+
+
+def case_endings_in_a_folder(setup, _):
+    """Without hash names only *.crt and *.pem count, even if a reload then has no CA."""
+    authority = Authority(setup.folder, "only")
+    client = authority.sign("of-only")
+    folder = os.path.join(setup.folder, "endings")
+    os.mkdir(folder)
+    path = shutil.copy(authority.certificate, os.path.join(folder, "only.cer"))
+    flags = ("--tls-ca-cert-file", "", "--tls-ca-cert-dir", folder)
+    said = refusal(setup, *flags)
+    expect(said, "only *.crt and *.pem count" in said and path in said)
+    path = shutil.move(path, os.path.join(folder, "only.pem"))
+    with setup.server(*flags) as server, server.connect() as admin:
+        for ending, is_trusted in ((".crt.disabled", False), (".crt", True), (".pem~", False)):
+            path = shutil.move(path, os.path.join(folder, "only" + ending))
+            admin.must("CONFIG", "SET", "tls-ca-cert-dir", folder)
+            expect(ending, setup.is_refused(client) != is_trusted)
 
 
 def case_list_of_folders(setup, _):
@@ -186,10 +212,13 @@ def case_list_of_folders(setup, _):
 
 
 def case_without_effect(setup, _):
-    """The log names protective settings that other settings switch off."""
-    with setup.server("--tls-auth-clients", "no", "--tls-auth-clients-user", "CN") as server, \
+    """Users by certificate need certificates, and the log says when nothing uses TLS."""
+    said = refusal(setup, "--tls-auth-clients", "no", "--tls-auth-clients-user", "CN")
+    expect(said, "set tls-auth-clients to yes" in said)
+    with setup.server("--tls-auth-clients", "yes", "--tls-auth-clients-user", "CN") as server, \
             server.connect() as admin:
-        expect("users by certificate", "tls-auth-clients-user has no effect" in server.output())
+        reply = str(admin.command("CONFIG", "SET", "tls-auth-clients", "no"))
+        expect(reply, "set tls-auth-clients to yes" in server.output() and setup.is_refused(None))
         expect("a warning with a port", "no connection uses TLS" not in server.output())
         admin.must("CONFIG", "SET", "tls-port", 0)
         expect("no port", "no connection uses TLS" in server.output())
@@ -219,16 +248,88 @@ def case_users(setup, _):
     alice = setup.authority.sign("alice")
     with setup.server("--tls-auth-clients-user", "CN") as server, server.connect() as admin:
         admin.must("ACL", "SETUSER", "alice", "on", "~*", "+@all")
-        for user in ("alice", "default"):
-            with setup.connect(alice) as client:
-                expect(user, client.must("ACL", "WHOAMI") == user.encode())
-            admin.must("ACL", "SETUSER", "alice", "off")
+        with setup.connect(alice) as client:
+            expect("by name", client.must("ACL", "WHOAMI") == b"alice")
+            client.must("RESET")
+            expect("after RESET", client.must("ACL", "WHOAMI") == b"alice")
         admin.must("CONFIG", "SET", "tls-auth-clients-user", "URI", "requirepass", "secret")
         admin.must("ACL", "SETUSER", "spiffe://shop/cart", "on", "+@all")
         with setup.connect(uri) as client:
             expect("by URI", client.must("ACL", "WHOAMI") == b"spiffe://shop/cart")
         with setup.connect(alice) as client:
             expect("no user", str(client.command("PING")).startswith("NOAUTH"))
+
+
+def expect_no_login(what, client):
+    for command in (("GET", "k"), ("HELLO", 3), ("ACL", "WHOAMI")):
+        reply = str(client.command(*command))
+        expect("%s, %s: %s" % (what, command, reply), reply.startswith("NOAUTH"))
+    for command in (("AUTH", "default", "any"), ("AUTH", "open", "any"),
+                    ("HELLO", 2, "AUTH", "default", "")):
+        reply = str(client.command(*command))
+        expect("%s, %s: %s" % (what, command, reply), reply.startswith("WRONGPASS"))
+
+
+def case_certificates_without_a_user(setup, _):
+    """Such a client never becomes the open default user, but it may log in with a password."""
+    shop = setup.authority.sign("shop")
+    with setup.server("--tls-auth-clients-user", "CN") as server, server.connect() as admin:
+        admin.must("ACL", "SETUSER", "clerk", "on", ">secret", "+@all")
+        admin.must("ACL", "SETUSER", "open", "on", "nopass", "+@all")
+        with setup.connect(shop) as client:
+            expect_no_login("never created", client)
+            admin.must("CONFIG", "SET", "requirepass", "")
+            expect_no_login("after a change of the users", client)
+            client.must("AUTH", "clerk", "secret")
+            expect("with a password", client.must("ACL", "WHOAMI") == b"clerk")
+            client.must("RESET")
+            expect_no_login("after RESET", client)
+        admin.must("ACL", "SETUSER", "shop", "on", "+ping")
+        with setup.connect(shop) as client:
+            client.must("PING")
+            admin.must("ACL", "SETUSER", "shop", "off")
+            client.must("RESET")
+            expect_no_login("disabled before RESET", client)
+        for what, command in (("disabled", ("PING",)), ("deleted", ("ACL", "DELUSER", "shop")),
+                              ("no URI", ("CONFIG", "SET", "tls-auth-clients-user", "URI"))):
+            admin.must(*command)
+            with setup.connect(shop) as client:
+                expect_no_login(what, client)
+        admin.must("CONFIG", "SET", "requirepass", "secret")
+        with setup.connect(shop) as client:
+            client.must("AUTH", "secret")
+
+
+def case_expected_peer_name(setup, _):
+    """A replica and MIGRATE send nothing to a server that has none of the expected names."""
+    files = setup.authority.sign("named", "DNS:primary.test,DNS:*.shop.test,IP:127.0.0.9", "common")
+    flags = ["--tls-ca-cert-file", setup.authority.certificate, "--masterauth", "secret"]
+    with setup.server("--tls-cert-file", files[0], "--tls-key-file", files[1],
+                      "--tls-auth-clients", "no") as primary, primary.connect() as target, \
+            ServerProcess(setup.binary, memory_only(setup.binary, flags), tls=False) as server, \
+            server.connect() as client:
+        def migrates(names, port=setup.port):
+            client.must("CONFIG", "SET", "tls-expected-peer-name", names)
+            client.must("SET", "k", "v")
+            return client.command("MIGRATE", "127.0.0.1", port, "k", 0, 20000, "REPLACE") == "OK"
+
+        expect("without TLS", not migrates("primary.test", primary.port))
+        client.must("CONFIG", "SET", "tls-cluster", "yes", "tls-replication", "yes")
+        for names in ("other.test", "common", ".test", "a.b.shop.test", "127.0.0.1", " "):
+            expect("accepted as %r" % names, not migrates(names))
+        expect("nothing has arrived", target.must("DBSIZE") == 0)
+        expect("one of several", migrates("other.test 127.0.0.9"))
+
+        def link():
+            return client.must("INFO", "replication").decode()
+
+        target.must("CONFIG", "SET", "requirepass", "secret")
+        client.must("CONFIG", "SET", "tls-expected-peer-name", "other.test")
+        client.must("REPLICAOF", "127.0.0.1", setup.port)
+        eventually("the cause is named", lambda: "tls-expected-peer-name" in link())
+        expect("no password was sent", b"cmdstat_auth" not in target.must("INFO", "commandstats"))
+        client.must("CONFIG", "SET", "tls-expected-peer-name", "other.test a.shop.test")
+        eventually("the link is up", lambda: "master_link_status:up" in link())
 
 
 def reach(setup, stop, failures):
@@ -295,13 +396,6 @@ def case_renewal(setup, _):
 
 def case_refusals(setup, _):
     """What would not work is said at the start, by the name of the file."""
-    def refusal(*flags):
-        try:
-            setup.server(*flags).stop()
-        except ServerFailed as failed:
-            return str(failed)
-        return "it started"
-
     other, expired = setup.authority.sign("other"), setup.authority.sign("late", days=0)
     locked = setup.authority.path("locked", "key")
     openssl("pkey", "-in", setup.files[1], "-aes128", "-passout", "pass:sesame", "-out", locked)
@@ -315,7 +409,7 @@ def case_refusals(setup, _):
             (("--tls-ca-cert-file", ""), "Either tls-ca-cert-file or tls-ca-cert-dir"),
             (("--tls-protocols", "SSLv3"), "Invalid tls-protocols"),
             (("--tls-ciphers", "nothing"), "Failed to configure ciphers")):
-        said = refusal(*flags)
+        said = refusal(setup, *flags)
         expect("%s: %s" % (flags, said), text in said)
     with setup.server("--tls-key-file", locked, "--tls-key-file-pass", "sesame"):
         expect("a locked key", not setup.is_refused(setup.client_files))
@@ -460,7 +554,8 @@ def case_ports(setup, _):
 CASES = [case_clients, case_authorities, case_names, case_users, case_renewal, case_refusals,
          case_saved_files, case_cut_records, case_half_open, case_silent_end,
          case_waiting, case_ports, case_hashed_folder, case_last_hash_name, case_list_of_folders,
-         case_without_effect, case_changed_interval]
+         case_without_effect, case_changed_interval, case_endings_in_a_folder,
+         case_certificates_without_a_user, case_expected_peer_name]
 
 
 OPTIONS = [option("--handshakes", type=int, default=1000, help="that stop half-way")]

@@ -11,7 +11,8 @@ import shutil
 import sys
 
 from harness.cases import run_suite
-from harness.checks import expect
+from harness.checks import eventually, expect
+from harness.resp import encode
 from harness.server_process import REPOSITORY, ServerProcess, memory_only
 
 FEW, MANY = 5000, 40000
@@ -80,6 +81,20 @@ def case_load_keeps_connections(binary, folder):
                 expect(name + " is closed", client.read_until_closed() == b"")
         expect("the new rules apply", str(clients["limited"].command("GET", "k")).startswith(
             "NOPERM User limited has no permissions to run"))
+
+
+def case_script_of_a_deleted_user(binary, _folder):
+    """The script does not go on with the rights of the default user."""
+    rules = ["--user", "shop", "on", "nopass", "~shop:*", "+@all"]
+    with ServerProcess(binary, memory_only(binary, rules)) as server, \
+            server.connect() as admin, server.connect() as client:
+        for command in (("AUTH", "shop", ""), ("MULTI",), ("SET", "shop:before", 1),
+                        ("ACL", "DELUSER", "shop"), ("ACL", "SETUSER", "other"),
+                        ("EVAL", "redis.pcall('SET', 'payroll', 1)", 0), ("SET", "shop:after", 1)):
+            client.must(*command)
+        client.send(encode("EXEC"))
+        eventually("the transaction has run", lambda: admin.must("EXISTS", "shop:after"))
+        expect("the script has written nothing", admin.must("EXISTS", "payroll") == 0)
 
 
 def user_lines(numbers):
@@ -153,7 +168,7 @@ def case_too_large_to_read(binary, folder):
 
 
 def case_commands_of_modules(binary, folder):
-    """CONFIG REWRITE writes no rule for a command that the next start would not know."""
+    """No file gets a rule for a command that the next start would not know."""
     module = shutil.copy(os.path.join(REPOSITORY, "tests", "modules", "shop.lua"), folder)
     path = write(folder, "server.conf", "")
     flags = ["--enable-module-command", "yes", "--module-directory", folder]
@@ -174,8 +189,20 @@ def case_commands_of_modules(binary, folder):
             server.connect() as client:
         client.must("MODULE", "LOAD", module)
         client.must("ACL", "SETUSER", "clerk", "+shop.total")
+        reply = str(client.command("ACL", "SAVE"))
+        expect(reply, "or remove the rule" in reply and not os.path.getsize(acl_flags[-1]))
+        client.must("ACL", "SETUSER", "clerk", "-@all")
         client.must("ACL", "SAVE")
-        expect("ACL SAVE warns", "fails unless loadmodule adds it" in server.output())
+    with with_conf(binary, write(folder, "server.conf", ""), acl_flags) as server, \
+            server.connect() as client:
+        client.must("MODULE", "LOAD", module)
+        client.must("ACL", "SETUSER", "clerk", "+shop.total")
+        reply = str(client.command("ACL", "SAVE"))
+        expect(reply, "add a loadmodule line" in reply)
+        write(folder, "server.conf", "loadmodule %s\n" % module)
+        client.must("ACL", "SAVE")
+    with with_conf(binary, path, acl_flags) as server, server.connect() as client:
+        expect("the saved rule is kept", b"+shop.total" in client.must("ACL", "LIST")[0])
 
 
 def accepted_passwords(server):
@@ -185,7 +212,7 @@ def accepted_passwords(server):
 
 
 def case_requirepass_and_a_saved_default_user(binary, folder):
-    """The password protects a saved default user only if that user is open and unrestricted."""
+    """The password protects a saved default user unless that user has one of its own."""
     for name in ("users.acl", "users.yaml", "users.json"):
         flags = ["--aclfile", write(folder, name, "[]" if name.endswith("json") else "")]
         with ServerProcess(binary, memory_only(binary, flags)) as server, \
@@ -199,7 +226,7 @@ def case_requirepass_and_a_saved_default_user(binary, folder):
             for mode in ((), ("REPLACE",), ("MERGE",)):
                 client.must("ACL", "LOAD", *mode)
                 expect("%s after %s" % (name, mode), accepted_passwords(server) == ["configured"])
-    for rules, accepted in (("on nopass ~public:* +@all", ["stored", "configured", "wrong"]),
+    for rules, accepted in (("on nopass ~public:* +@all", ["configured"]),
                             ("on nopass ~* +@all", ["configured"]),
                             ("on >stored ~* &* +@all", ["stored"]), ("off nopass ~* &* +@all", [])):
         flags = ["--aclfile", write(folder, "users.acl", "user default " + rules),
@@ -223,6 +250,24 @@ def case_requirepass_is_set_to_the_same_text(binary, folder):
         expect("a warning", "has removed the default user's password" in server.output())
 
 
+def case_replaced_password_stays_replaced(binary, folder):
+    """CONFIG REWRITE is refused while the next start would bring back the old password."""
+    stored = "user default on >stored ~* &* +@all\n"
+    for has_aclfile in (True, False):
+        text = "aclfile %s\n" % write(folder, "users.acl", stored) if has_aclfile else stored
+        path = write(folder, "server.conf", text)
+        with with_conf(binary, path) as server, server.connect() as client:
+            client.must("AUTH", "stored")
+            client.must("CONFIG", "SET", "requirepass", "configured")
+            if has_aclfile:
+                reply = str(client.command("CONFIG", "REWRITE"))
+                expect(reply, "run ACL SAVE first" in reply)
+                client.must("ACL", "SAVE")
+            client.must("CONFIG", "REWRITE")
+        with with_conf(binary, path) as server:
+            expect("after the restart", accepted_passwords(server) == ["configured"])
+
+
 def case_rules_of_valkey(binary, folder):
     """Rules that change nothing here are accepted, and limits on databases are refused."""
     path = write(folder, "users.acl", "user app on nopass ~* alldbs +@all -client|capa "
@@ -244,7 +289,8 @@ def case_rules_of_valkey(binary, folder):
 CASES = [case_many_in_lines, case_many_in_records, case_many_in_the_conf_file,
          case_too_many_generated_rules, case_too_large_to_read, case_commands_of_modules,
          case_load_keeps_connections, case_requirepass_and_a_saved_default_user,
-         case_requirepass_is_set_to_the_same_text, case_rules_of_valkey]
+         case_requirepass_is_set_to_the_same_text, case_replaced_password_stays_replaced,
+         case_rules_of_valkey, case_script_of_a_deleted_user]
 
 
 def main():

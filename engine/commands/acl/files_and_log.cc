@@ -132,12 +132,12 @@ void AclLoad(CommandContext& ctx) {
 
 void AclSave(CommandContext& ctx) {
   if (!HasFile(ctx)) return ctx.reply.Error(kNoFile);
-  const auto saved = acl::SaveUsers(*ctx.services.users, *ctx.services.config,
-                                    *ctx.services.file_system, ctx.services.logger);
+  const auto saved =
+      acl::SaveUsers(*ctx.services.users, *ctx.services.config, *ctx.services.file_system);
   if (saved) return ctx.reply.Ok();
   if (ctx.services.logger != nullptr)
     ctx.services.logger->Write(LogLevel::kWarning, "ACL SAVE: " + saved.error());
-  ctx.reply.Error(kNotSaved);
+  ctx.reply.Error(std::string(kNotSaved) + ": " + saved.error());
 }
 
 void AclLog(CommandContext& ctx) {

@@ -1,7 +1,6 @@
 #include "engine/execution/cluster/settings_gate.h"
 
 #include <algorithm>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -86,18 +85,16 @@ std::optional<Outcome> SettingsGate::ConfirmLogin(commands::Session& session,
                                                   ReplySink& reply) {
   using commands::Login;
   const Login login = std::exchange(session.login, Login::kConfirmed);
-  const std::vector<std::string> names = std::exchange(session.certificate_names, {});
   if (session.user == nullptr || !thread_.core.settings().IsShared()) return std::nullopt;
   const acl::Users& users = thread_.core.users();
-  const bool had_rights = login != Login::kUnused && session.authenticated &&
-                          (users.LoginNeeded() || session.user->name() != acl::kDefaultUser);
+  const bool had_rights =
+      login != Login::kUnused && session.authenticated &&
+      (acl::MustLogIn(session, users) || session.user->name() != acl::kDefaultUser);
   const bool may_use_certificate =
       login != Login::kUsedEarly || session.user->name() == acl::kDefaultUser;
   acl::Begin(session, users);
-  const auto logs_in = [&](const std::string& name) {
-    return acl::LogInByCertificate(session, users, name);
-  };
-  if (may_use_certificate && std::ranges::any_of(names, logs_in)) return std::nullopt;
+  if (may_use_certificate && session.certificate_names && session.authenticated)
+    return std::nullopt;
   if (!had_rights) return std::nullopt;
   // Client libraries log in only when they connect.
   session.close_after_reply = true;

@@ -30,6 +30,7 @@ void LargeKeyWarnings::Warn(int database, std::string_view name, uint64_t bytes,
   if (!IsNew(std::hash<std::string_view>{}(name) + static_cast<size_t>(database))) return;
   std::string shown = DoubleQuoted(name.substr(0, kLongestShown));
   if (name.size() > kLongestShown) shown += "...";
+  if (core_.config().Bool("hide-user-data-from-log")) shown = "(redacted)";
   core_.Report(
       LogLevel::kWarning,
       fmt::format("The key {} in database {} is too large to stay in memory: it takes {} bytes, "

@@ -11,6 +11,7 @@
 #include "engine/acl/default_password.h"
 #include "engine/acl/user_file.h"
 #include "engine/config/conf_file.h"
+#include "engine/store.h"
 #include "holdfast/db.h"
 #include "holdfast/logger.h"
 #include "tests/sim/simulated_file_system.h"
@@ -79,35 +80,70 @@ TEST_P(DefaultPasswordTest, RequirepassCountsIfTheFileHasNoDefaultUser) {
   EXPECT_THAT(log_.Take(), Not(HasSubstr("aclfile")));
 }
 
-TEST_P(DefaultPasswordTest, TheFileWinsIfItDefinesTheDefaultUser) {
+TEST_P(DefaultPasswordTest, APasswordInTheFileWinsUntilConfigSetReplacesIt) {
   WriteUser("default", "on >filed +@all");
   ASSERT_NO_FATAL_FAILURE(Open("sesame"));
   EXPECT_TRUE(Accepts("filed"));
   EXPECT_FALSE(Accepts("sesame"));
   EXPECT_THAT(log_.Take(),
-              testing::AllOf(HasSubstr("precedence over requirepass"), Not(HasSubstr("sesame"))));
+              testing::AllOf(HasSubstr("requirepass has no effect"), Not(HasSubstr("sesame"))));
 
   EXPECT_EQ(admin_->Execute({"CONFIG", "SET", "requirepass", "later"}).text, "OK");
-  EXPECT_TRUE(Accepts("later"));
-  EXPECT_THAT(log_.Take(), HasSubstr("unless you run ACL SAVE"));
-
-  WriteUser("default", "on nopass +@all");
-  EXPECT_EQ(admin_->Execute({"ACL", "LOAD"}).text, "OK");
-  EXPECT_THAT(log_.Take(), HasSubstr("requirepass. Clients can connect without a password"));
-
-  WriteUser("shop", "on nopass");
+  EXPECT_THAT(log_.Take(), HasSubstr("Run ACL SAVE"));
+  for (const char* mode : {"MERGE", "REPLACE"})
+    EXPECT_EQ(admin_->Execute({"ACL", "LOAD", mode}).text, "OK");
   EXPECT_EQ(admin_->Execute({"ACL", "LOAD"}).text, "OK");
   EXPECT_TRUE(Accepts("later"));
-  EXPECT_FALSE(Accepts("wrong"));
+  EXPECT_FALSE(Accepts("filed"));
+
+  WriteUser("default", "on >edited +@all");
+  EXPECT_EQ(admin_->Execute({"ACL", "LOAD"}).text, "OK");
+  EXPECT_TRUE(Accepts("edited"));
+  EXPECT_FALSE(Accepts("later"));
 }
 
-TEST_P(DefaultPasswordTest, AnEmptyFileGetsAWarning) {
+TEST_P(DefaultPasswordTest, RequirepassProtectsEveryDefaultUserWithoutAPassword) {
+  for (const char* rules : {"on nopass ~* &* +@all -flushall", "on nopass %R~public:* +get",
+                            "on >old nopass (~* +@all)", "off nopass ~* +@all"}) {
+    WriteUser("default", rules);
+    admin_.reset();
+    ASSERT_NO_FATAL_FAILURE(Open("sesame"));
+    for (const char* mode : {"REPLACE", "MERGE"}) {
+      EXPECT_EQ(admin_->Execute({"ACL", "SETUSER", "default", "on"}).text, "OK");
+      EXPECT_TRUE(Accepts("sesame")) << rules;
+      EXPECT_FALSE(Accepts("wrong")) << rules;
+      EXPECT_EQ(admin_->Execute({"ACL", "LOAD", mode}).text, "OK");
+      EXPECT_FALSE(Accepts("wrong")) << rules;
+    }
+  }
+}
+
+TEST_P(DefaultPasswordTest, ALoadLeavesADefaultUserAloneThatTheFileLacks) {
+  WriteUser("shop", "on nopass");
+  ASSERT_NO_FATAL_FAILURE(Open(""));
+  const auto describe = [this] { return db_->store().core().users().Default()->Rules(); };
+  for (const char* rule : {"-flushall", ">pw", "off"}) {
+    EXPECT_EQ(admin_->Execute({"ACL", "SETUSER", "default", rule}).text, "OK");
+    const std::string before = describe();
+    EXPECT_EQ(admin_->Execute({"ACL", "LOAD"}).text, "OK");
+    EXPECT_EQ(describe(), before);
+  }
+  EXPECT_THAT(log_.Take(), HasSubstr("Run ACL SAVE"));
+  const std::string saved = describe();
+  EXPECT_EQ(admin_->Execute({"ACL", "SAVE"}).text, "OK");
+  admin_.reset();
+  ASSERT_NO_FATAL_FAILURE(Open(""));
+  EXPECT_EQ(describe(), saved);
+}
+
+TEST_P(DefaultPasswordTest, AFileThatLeavesTheServerOpenGetsAWarning) {
   disk_.SetContents(GetParam(), GetParam().ends_with(".json") ? "[]" : "\n");
   ASSERT_NO_FATAL_FAILURE(Open(""));
   EXPECT_THAT(log_.Take(), HasSubstr("defines no users. Clients can connect without a password"));
   EXPECT_EQ(admin_->Execute({"ACL", "SETUSER", "default", ">pw"}).text, "OK");
+  WriteUser("default", "on nopass +@all");
   EXPECT_EQ(admin_->Execute({"ACL", "LOAD"}).text, "OK");
-  EXPECT_THAT(log_.Take(), HasSubstr("has removed the default user's protection"));
+  EXPECT_THAT(log_.Take(), HasSubstr("nopass. Clients can connect without a password"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Formats, DefaultPasswordTest,

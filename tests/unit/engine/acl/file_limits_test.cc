@@ -195,8 +195,10 @@ TEST_F(FileLimitsTest, AliasesCountAsWhatTheyRepeat) {
 
 TEST_F(FileLimitsTest, UsersCanShareListsByAliases) {
   disk_.SetContents("/u.yaml",
-                    "- {Name: a, IncludedReadKeys: &keys [x, &y y], IncludedWriteKeys: [*y]}\n"
-                    "- {Name: b, IncludedReadKeys: *keys, IncludedWriteKeys: *keys}\n");
+                    "- {Name: a, IncludedReadKeys: &keys [x, &y y], IncludedWriteKeys: [*y],\n"
+                    "   IncludedCommands: &commands [get, set]}\n"
+                    "- {Name: b, IncludedReadKeys: *keys, IncludedWriteKeys: *keys,\n"
+                    "   IncludedCommands: *commands}\n");
   Instance server(table_, disk_);
   ASSERT_EQ(server.Start({"--aclfile", "/u.yaml"}), "OK");
   EXPECT_EQ(server.users.Find("a")->selectors().front().KeyRules(), "%R~x ~y");

@@ -105,7 +105,7 @@ TEST_F(UserFileTest, RedissFileIsReadWholeOrNotAtAll) {
   disk_.SetContents("/data/users.acl", "user alice on  >pw ~* +@all\r\n\n  user bob (~a +get)\n");
   EXPECT_EQ(Start(), "OK");
   EXPECT_TRUE(users_.Find("alice")->Accepts("pw"));
-  EXPECT_FALSE(users_.LoginNeeded());  // there is a new default user
+  EXPECT_FALSE(users_.LoginNeeded());
   disk_.SetContents("/data/users.acl",
                     "users\nuser a\tb\nuser bob +no +nor\nuser bob\nuser c foo bar\nuser d (+get");
   EXPECT_EQ(
@@ -307,18 +307,55 @@ TEST_F(UserFileTest, RecordsInJson) {
 TEST_F(UserFileTest, ListsThatAreLeftOutAllowEverything) {
   EXPECT_EQ(RulesOfRecord("  NoPassword: true\n"),
             "on nopass sanitize-payload ~* &* +@all +ping +echo");
-  EXPECT_EQ(RulesOfRecord("  NoKeys: true\n  ExcludedPubSubChannels: ['*']\n"),
+  EXPECT_EQ(RulesOfRecord("  NoKeys: true\n  ExcludedPubSubChannels: ['*']\n"
+                          "  IncludedCategories: ['*']\n"),
             "on sanitize-payload resetchannels +@all +ping +echo");
+}
+
+TEST_F(UserFileTest, AnOmittedListMustNotUndoALimit) {
+  struct Case {
+    std::string fields;
+    std::vector<std::string> lines_to_add;
+  };
+  const std::string no_dangerous = "ExcludedCategories: [dangerous]";
+  const Case cases[] = {
+      {"IncludedReadKeys: [a]", {"IncludedWriteKeys: []", no_dangerous}},
+      {"IncludedReadKeys: ['*']", {"IncludedWriteKeys: []", no_dangerous}},
+      {"IncludedReadKeys: []", {"IncludedWriteKeys: []", no_dangerous}},
+      {"IncludedWriteKeys: [a]", {"IncludedReadKeys: []", no_dangerous}},
+      {"IncludedReadKeys: [a], IncludedCommands: [get, set]", {"IncludedWriteKeys: []"}},
+      {"IncludedWriteKeys: [a], IncludedCategories: [read, string, fast]",
+       {"IncludedReadKeys: []"}},
+      {"IncludedReadKeys: [a], IncludedWriteKeys: [a]", {no_dangerous}},
+      {"NoKeys: yes, ExcludedCommands: [flushall]", {no_dangerous}},
+      {"IncludedPubSubChannels: [news]", {"NoKeys: true", no_dangerous}},
+      {"ExcludedPubSubChannels: ['*']", {"NoKeys: true", no_dangerous}}};
+  for (const auto& [fields, lines_to_add] : cases) {
+    std::string record = "- {Name: alice, " + fields;
+    const std::string error = RulesOfFile(record + '}');
+    EXPECT_THAT(error, StartsWith("/u.yaml: line 1: user 'alice': an omitted list")) << fields;
+    for (const std::string& line : lines_to_add) {
+      EXPECT_THAT(error, HasSubstr("Add '" + line + "'")) << fields;
+      record += ", " + line;
+    }
+    ASSERT_THAT(RulesOfFile(record + '}'), StartsWith("off ")) << record;
+    for (const char* command : {"flushall", "swapdb", "acl|setuser", "config|set"})
+      EXPECT_FALSE(May(command)) << record;
+  }
+  EXPECT_THAT(RulesOfFile(R"([{"Name": "alice", "NoKeys": true, "ExcludedCategories": ["admin"]}])",
+                          "/u.json"),
+              HasSubstr("Add dangerous to ExcludedCategories"));
 }
 
 // All of its items may have been commented out.
 TEST_F(UserFileTest, ListsThatAreEmptyAllowNothing) {
   for (const char* empty : {" []\n", "\n#   - 'a*'\n"}) {
     const auto rules = [&](const char* list) { return RulesOfRecord(list + std::string(empty)); };
-    EXPECT_EQ(rules("  IncludedReadKeys:"), "on sanitize-payload %W~* &* +@all +ping +echo");
-    EXPECT_EQ(rules("  IncludedWriteKeys: []\n  IncludedReadKeys:"),
+    EXPECT_EQ(rules("  IncludedCommands: ['*']\n  IncludedWriteKeys: ['*']\n  IncludedReadKeys:"),
+              "on sanitize-payload %W~* &* +@all +ping +echo");
+    EXPECT_EQ(rules("  IncludedCommands: ['*']\n  IncludedWriteKeys: []\n  IncludedReadKeys:"),
               "on sanitize-payload &* +@all +ping +echo");
-    EXPECT_EQ(rules("  IncludedPubSubChannels:"),
+    EXPECT_EQ(rules("  IncludedCommands: ['*']\n  IncludedPubSubChannels:"),
               "on sanitize-payload ~* resetchannels +@all +ping +echo");
     const std::string no_commands = "on sanitize-payload ~* &* -@all +ping +echo";
     EXPECT_EQ(rules("  IncludedCategories:"), no_commands);
@@ -397,10 +434,6 @@ TEST_F(UserFileTest, RecordsThatGiveUnexpectedPermissionsGetAWarning) {
   };
   const std::pair<std::string, std::string> surprising[] = {
       {"", "may run every command on every key"},
-      {"IncludedReadKeys: [a], ExcludedCategories: [admin]", "may write and delete every key"},
-      {"IncludedWriteKeys: [a], ExcludedCategories: [admin]", "may read every key"},
-      {"IncludedReadKeys: [a], IncludedWriteKeys: []", "may run administrative commands"},
-      {"NoKeys: yes, ExcludedCommands: [flushall]", "may run administrative commands"},
       {"IncludedCategories: [read]", "gets no command"},
       {"IncludedCategories: ['@read', write]", "gets no command"},
       {"IncludedReadKeys: ['~a'], IncludedCommands: [get]", "has the pattern '~a'"},

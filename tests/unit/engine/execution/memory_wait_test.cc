@@ -81,6 +81,14 @@ TEST_F(MemoryWaitTest, AWriterThatGetsNoRoomIsRefusedAndServiceResumes) {
   EXPECT_TRUE(log_.Has("The key \"pinned\" in database 0 is too large to stay in memory"));
 }
 
+TEST_F(MemoryWaitTest, TheLogCanLeaveOutTheNameOfALargeKey) {
+  EXPECT_EQ(Run("CONFIG SET hide-user-data-from-log yes"), "OK");
+  Unpin();
+  EXPECT_TRUE(
+      Eventually([&] { return log_.Has("The key (redacted) in database 0 is too large"); }));
+  EXPECT_FALSE(log_.Has("pinned"));
+}
+
 TEST_F(MemoryWaitTest, OnlyAFewSmallSetsPass) {
   int passed = 0;
   while (passed < 10'000 && client_->Try(fmt::format("SET key:{} v", passed)) == "OK") ++passed;

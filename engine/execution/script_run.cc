@@ -282,7 +282,7 @@ std::string ScriptRun::RefusalOf(const CommandEntry* entry,
     return "ERR Can not execute the command on a stale replica";
   const acl::Users& users = thread_.core.users();
   if (!acl::IsFree(*inside_, users)) {
-    static_cast<void>(acl::Refresh(*inside_, users));
+    if (!acl::Refresh(*inside_, users)) return "ERR ACL failure in script: the user was deleted";
     const acl::Verdict verdict = acl::Check(*inside_, *entry, args);
     if (!verdict.allowed()) {
       NoteDenial(*entry, args, verdict);

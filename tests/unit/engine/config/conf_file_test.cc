@@ -135,18 +135,18 @@ TEST_F(ConfFile, CharactersThatNobodySeesAreNamed) {
 }
 
 TEST_F(ConfFile, ParametersOfLaterVersionsAreTaken) {
-  EXPECT_EQ(Load("hide-user-data-from-log yes\ncommandlog-execution-slower-than 5\n"
+  EXPECT_EQ(Load("extended-redis-compatibility yes\ncommandlog-execution-slower-than 5\n"
                  "primaryauth secret\n"),
             "OK");
   EXPECT_EQ(Get("slowlog-log-slower-than"), "5");
   EXPECT_EQ(Get("masterauth"), "secret");
-  EXPECT_THAT(config_.InertSettings(), ElementsAre("hide-user-data-from-log"));
+  EXPECT_THAT(config_.InertSettings(), ElementsAre("extended-redis-compatibility"));
   EXPECT_EQ(Load("lookahead 16\nkey-memory-histograms no\nstream-idmp-duration 100\n"
                  "tls-expected-peer-name \"\"\npreload-file \"\""),
             "OK");
   EXPECT_THAT(Load("preload-file rdb:/restore/dump.rdb"),
               HasSubstr("use 'import' to load initial data"));
-  EXPECT_THAT(Load("hide-user-data-from-log"), HasSubstr("wrong number of arguments"));
+  EXPECT_THAT(Load("extended-redis-compatibility"), HasSubstr("wrong number of arguments"));
 }
 
 TEST_F(ConfFile, SeveralWords) {

@@ -182,6 +182,19 @@ class OpenDb final : public Db {
   std::unique_ptr<EmbeddedStore> parts_;
 };
 
+std::unexpected<Error> RefusePersistence() {
+  return MakeError(ErrorCode::kInvalidArgument,
+                   "a store without a directory persists nothing, so it cannot take the settings "
+                   "dir, appendonly yes or save; pass the path as the store's directory");
+}
+
+Status CheckPersistsNothing(const config::Config& config) {
+  if ((config.IsSet("appendonly") && config.Bool("appendonly")) ||
+      (config.IsSet("save") && !config.SavePoints().empty()))
+    return RefusePersistence();
+  return {};
+}
+
 }  // namespace
 
 Status EmbeddedParts::Prepare(const Options& options) {
@@ -250,16 +263,15 @@ Status EmbeddedParts::LeaveTheMachineAlone() {
 // Without a directory of its own a store may still have more than fits in memory, for as long as
 // it is open.
 Status EmbeddedParts::KeepNothing() {
-  if (config_.IsSet("dir") || (config_.IsSet("appendonly") && config_.Bool("appendonly")) ||
-      (config_.IsSet("save") && !config_.SavePoints().empty())) {
-    return MakeError(ErrorCode::kInvalidArgument,
-                     "a store without a directory persists nothing, so it cannot take the settings "
-                     "dir, appendonly yes or save; pass the path as the store's directory");
-  }
+  if (config_.IsSet("dir")) return RefusePersistence();
+  HF_TRY_STATUS(CheckPersistsNothing(config_));
   HF_TRY_STATUS(Set("appendonly", "no"));
   HF_TRY_STATUS(Set("save", ""));
   const bool spills = config_.IsSet("eviction-action") && config::KeepsTier(config_);
-  if (spills) scratch_ = HF_TRY(aof::ScratchDirectory::Make());
+  if (!spills) return {};
+  scratch_ = HF_TRY(aof::ScratchDirectory::Make());
+  // The store takes this directory for a lasting one, so it would not refuse these changes itself.
+  stays_transient_ = config_.OnChange({"appendonly", "save"}, CheckPersistsNothing);
   return {};
 }
 

@@ -48,6 +48,7 @@ class EmbeddedParts {
   SystemRandom random_;
   aof::PosixFileSystem file_system_;
   config::Config config_;
+  config::Subscription stays_transient_;
   TcpDialer dialer_{config_};
   StoreParts parts_;
 };

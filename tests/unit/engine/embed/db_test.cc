@@ -36,6 +36,14 @@ TEST(DbOpen, SettingsThatPromisePersistenceNeedADirectory) {
   EXPECT_TRUE(Db::Open({.settings = {{"appendonly", "no"}, {"save", ""}}}));
 }
 
+TEST(DbOpen, ATemporaryTierDoesNotMakeAStorePersist) {
+  const auto db = Db::Open({.settings = {{"eviction-action", "spill"}}});
+  ASSERT_TRUE(db) << db.error().message;
+  const auto session = (*db)->NewSession();
+  for (const auto& [name, value] : Settings{{"appendonly", "yes"}, {"save", "60 1"}})
+    EXPECT_TRUE(session->Execute({"CONFIG", "SET", name, value}).text.contains("persists nothing"));
+}
+
 TEST(DbOpen, ASettingMayHaveSeveralWords) {
   auto db = Db::Open({.settings = {{"client-output-buffer-limit", "pubsub 7 5 3"}}});
   ASSERT_TRUE(db) << db.error().message;

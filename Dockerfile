@@ -33,6 +33,6 @@ EXPOSE 6379
 # The container counts as starting until the data is loaded, which takes longer as the data grows.
 HEALTHCHECK --interval=5s --timeout=15s --start-period=1h CMD ["holdfast-server", "health"]
 # Process 1 ignores signals for which it has no handler, as the server has none while it opens its
-# store. tini takes that place, so an early SIGTERM is not lost.
-ENTRYPOINT ["tini", "-s", "--", "holdfast-entrypoint"]
+# store. holdfast-init gives that place to tini, so an early SIGTERM is not lost.
+ENTRYPOINT ["holdfast-init"]
 CMD ["holdfast-server"]

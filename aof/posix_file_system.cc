@@ -22,15 +22,13 @@
 #include <utility>
 
 #include "aof/volume_quirks.h"
+#include "engine/support/file_modes.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
 namespace {
 
-constexpr mode_t kFileMode = 0644;
-constexpr mode_t kSecretFileMode = 0600;
-constexpr mode_t kDirectoryMode = 0755;
 constexpr size_t kPartsPerCall = 64;  // iovecs built on the stack for one pwritev
 static_assert(kPartsPerCall <= IOV_MAX);
 
@@ -105,7 +103,8 @@ bool TakeReaders(int fd, const std::string& from) {
   if (::stat(from.c_str(), &info) != 0) return ::fchmod(fd, kSecretFileMode) == 0;
   const bool same_group = ::fchown(fd, info.st_uid, info.st_gid) == 0 ||
                           ::fchown(fd, static_cast<uid_t>(-1), info.st_gid) == 0;
-  return ::fchmod(fd, info.st_mode & (same_group ? 0777 : 0777 & ~kOfGroup)) == 0;
+  const mode_t rights = info.st_mode & 0777 & ~kRightsOfOthers;
+  return ::fchmod(fd, same_group ? rights : rights & ~kOfGroup) == 0;
 }
 
 // off_t is signed: an offset that came from a file must not become negative.
@@ -305,6 +304,7 @@ Result<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path, Ope
     return SystemError("open", path, error);
   }
   Descriptor descriptor(fd);
+  if (mode.create && !mode.exclusive) CloseToOthers(fd);  // The file may have been there.
   if (!mode.like.empty() && !TakeReaders(fd, std::string(mode.like))) {
     if (errno != EPERM && !IsUnsupportedCall(errno))
       return SystemError("change the mode of", path, errno);

@@ -1,5 +1,6 @@
 // The FileSystem of the machine: system calls, nothing buffered. The store writes its data files
 // through this class. The server handles its text log, pid file and Unix socket file directly.
+// What it creates or replaces is closed to other users (engine/support/file_modes.h).
 //
 // Owner: main() or whoever opens a Db; no state, so one may serve many stores. Any thread may call
 // it. A call interrupted by a signal is repeated, a short write is continued. Every error names the

@@ -28,6 +28,7 @@
 #include "engine/keyspace/shard_size.h"
 #include "engine/module/loaded_modules.h"
 #include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/directory/exposed_files.h"
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/directory/start_advice.h"
 #include "engine/persistence/store_persistence.h"
@@ -316,6 +317,8 @@ Status Store::RecoverData() {
   execution_->Start([this] { SampleFigures(); });  // for INFO; nothing is deleted while loading
   FollowConfig();
   HF_TRY_STATUS(persistence_->Recover());
+  // This changes the status time of dump.rdb, so the start must have chosen its data before.
+  if (!core_.in_memory()) CloseDataToOthers(config());
   replication_->Prepare();
   std::unique_ptr<UseRecord> record = persistence_->use_recorder().Restore();
   if (core_.role() == nullptr && persistence_->directory().location() != nullptr)

@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
@@ -29,6 +30,7 @@
 #include "engine/commands/spec/version.h"
 #include "engine/config/conf_file.h"
 #include "engine/persistence/directory/start_advice.h"
+#include "engine/persistence/directory/temporary_places.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/system_clock.h"
@@ -49,6 +51,7 @@
 #include "server/process/container_check.h"
 #include "server/process/container_settings.h"
 #include "server/process/file_limit.h"
+#include "server/process/password_variables.h"
 #include "server/process/pid_file.h"
 #include "server/process/process_settings.h"
 #include "server/process/server_log.h"
@@ -83,19 +86,27 @@ std::string VersionLine() {
                      holdfast::commands::kCompatibleVersion, Product());
 }
 
+// Every user can read the arguments of a process. `secrets` refer to those of main().
+void HideFromProcessList(std::span<const std::string_view> secrets) {
+  for (const std::string_view secret : secrets)
+    std::fill_n(const_cast<char*>(secret.data()), secret.size(), '*');
+}
+
 // Returns the exit status if the program ends here.
-std::optional<int> AdaptToContainer(Config& config) {
-  if (!holdfast::server::RunsInContainerImage()) return std::nullopt;
-  const holdfast::Status applied = holdfast::server::ApplyContainerSettings(config);
-  if (applied) return std::nullopt;
-  fmt::print(stderr, "{} {}\n", Product(), applied.error().message);
-  return 1;
+std::optional<int> ApplyEnvironment(Config& config) {
+  if (const auto applied = holdfast::server::ApplyPasswordVariables(config); !applied) {
+    fmt::print(stderr, "{} {}\n", Product(), applied.error().message);
+    return 1;
+  }
+  if (holdfast::server::RunsInContainerImage()) holdfast::server::ApplyContainerSettings(config);
+  return std::nullopt;
 }
 
 // Returns the exit status if the program ends here. Otherwise the configuration is complete.
 std::optional<int> LoadConfig(std::span<const std::string_view> arguments, Config& config,
                               holdfast::FileSystem& files) {
   const holdfast::config::CommandLine line = holdfast::config::ParseCommandLine(arguments);
+  HideFromProcessList(line.secrets);
   if (line.show_version || line.show_help) {
     fmt::print("{}", line.show_version ? VersionLine() : holdfast::server::kServerUsage);
     return 0;
@@ -109,7 +120,7 @@ std::optional<int> LoadConfig(std::span<const std::string_view> arguments, Confi
   if (loaded) {
     const std::string directory[] = {holdfast::config::AbsolutePath(config.Text("dir"))};
     HF_CHECK(config.SetAtStart("dir", directory));
-    return AdaptToContainer(config);
+    return ApplyEnvironment(config);
   }
   fmt::print(stderr, "{}", loaded.error().Block(Product()));
   return 1;
@@ -158,6 +169,7 @@ holdfast::Status Announce(Config& config, holdfast::FileSystem& files, ServerLog
   if (!lowered.empty()) log.Write(LogLevel::kWarning, lowered);
   for (const std::string& finding : holdfast::server::CheckMachine(config, files))
     log.Write(LogLevel::kWarning, finding);
+  holdfast::server::ReportPasswordVariables(log);
   holdfast::server::ReportContainerSettings(config, log);
   holdfast::server::WarnIfContainerIsTooSmall(config, log);
   std::string inert;
@@ -306,6 +318,8 @@ class Service {
 // It returns the exit status.
 int Serve(const holdfast::StoreParts& parts, Supervisor& supervisor, ServerLog& log) {
   Config& config = *parts.config;
+  if (auto lasting = holdfast::RefuseTemporaryDataDirectory(parts); !lasting)
+    return Fail(log, {.config = &config}, lasting.error());
   if (holdfast::cluster::HasInitialGroup(config))
     return holdfast::server::RunNodeService(parts, std::nullopt, supervisor);
   auto identity = holdfast::cluster::ReadNodeIdentity(parts);

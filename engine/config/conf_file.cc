@@ -374,9 +374,11 @@ class OptionLines {
     } else {
       text_ += QuoteArgument(argument) + ' ';
       value_is_due_ = false;
+      if (takes_secrets_) secrets_.push_back(argument);
     }
   }
 
+  const std::vector<std::string_view>& secrets() const { return secrets_; }
   std::string Finish() && { return std::move(text_); }
 
  private:
@@ -393,6 +395,7 @@ class OptionLines {
     if (!text_.empty()) text_ += '\n';
     const size_t equals = FindEqualsSign(option);
     name_ = TrimLine(option.substr(0, equals));
+    NoteSecrets(TrimLine(option));
     text_.append(option.substr(0, equals)).append(" ");
     if (equals != std::string_view::npos) {
       text_ += QuoteArgument(option.substr(equals + 1)) + ' ';
@@ -406,9 +409,20 @@ class OptionLines {
     }
   }
 
+  // An argument may hold values too, as in `--requirepass=x` and `"--user a on >x"`.
+  void NoteSecrets(std::string_view option) {
+    const size_t name_end = std::min(option.find_first_of(" \t\r\n="), option.size());
+    std::string name = InLowerCase(std::string(option.substr(0, name_end)));
+    std::erase_if(name, [](char c) { return c == '"' || c == '\''; });
+    takes_secrets_ = Config::IsSensitive(name) || name == "user" || name == "rename-command";
+    if (takes_secrets_ && name_end < option.size()) secrets_.push_back(option.substr(name_end + 1));
+  }
+
   std::string text_;
-  std::string_view name_;      // of the last option
-  bool value_is_due_ = false;  // it has no value yet, so what follows is one, dashes or not
+  std::vector<std::string_view> secrets_;
+  bool takes_secrets_ = false;  // The values of the last option are secret.
+  std::string_view name_;       // of the last option
+  bool value_is_due_ = false;   // it has no value yet, so what follows is one, dashes or not
 };
 
 }  // namespace
@@ -432,6 +446,7 @@ CommandLine ParseCommandLine(std::span<const std::string_view> arguments) {
       options.Add(argument, !last && !arguments[at + 1].starts_with("--"));
     }
   }
+  line.secrets = options.secrets();
   line.options = std::move(options).Finish();
   return line;
 }

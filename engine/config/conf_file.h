@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/config/config.h"
 #include "holdfast/file_system.h"
@@ -23,6 +24,8 @@ struct CommandLine {
   std::string conf_path;      // empty: none
   bool read_stdin = false;    // "-": conf lines come from standard input too
   std::string options;        // the overrides as conf lines
+  // The parts of the arguments that other users must not see. They refer to the parsed text.
+  std::vector<std::string_view> secrets;
 };
 
 // `arguments` without the program's name. Never fails: what is wrong in it shows when it is loaded.

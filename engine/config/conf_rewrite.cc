@@ -67,6 +67,9 @@ class ConfLines {
     lines_.push_back(std::move(line));
   }
 
+  // The old lines of this row stay as they are.
+  void Keep(size_t row) { lines_of_row_.erase({row, 0}); }
+
   // In the place of all that there are.
   void PutUsers(const std::vector<std::string>& users) {
     auto& old_lines = lines_of_row_[{kUsers, 0}];
@@ -205,6 +208,8 @@ bool NeedsLine(const Config& config, size_t index, const Value& value, const Con
 void PutRow(const Config& config, size_t index, const Config* loaded, ConfLines& lines) {
   const ConfigRow& row = kRows[index];
   const Value value = config.ValueAt(index);
+  if (const Value* given = config.EnvironmentValueAt(index); given != nullptr && *given == value)
+    return lines.Keep(index);
   const bool changed = NeedsLine(config, index, value, loaded);
   // A line that was added to the file after the start must not turn a default into a choice.
   if (!changed && (row.flags & kKeptIfSet) != 0) return;

@@ -1,5 +1,6 @@
 // CONFIG REWRITE: brings a conf file up to date with the configuration and keeps its comments,
 // order and included files as they are. New lines go to the end, below a comment that says so.
+// A value that came from the environment is not written.
 //
 // The file is replaced as a whole (temporary file beside it, sync, rename, sync of the directory):
 // a crash or a full disk leaves the old one. Any thread, one call at a time.

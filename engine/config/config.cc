@@ -369,6 +369,19 @@ std::expected<void, std::string> Config::SetAtStart(std::string_view name,
   return {};
 }
 
+std::expected<void, std::string> Config::SetFromEnvironment(RowKey key,
+                                                            std::span<const std::string> words) {
+  HF_CHECK(EnvironmentValueAt(key.index) == nullptr);
+  auto set = SetAtStart(kRows[key.index].name, words);
+  if (set) from_environment_.emplace_back(key.index, ValueAt(key.index));
+  return set;
+}
+
+const Value* Config::EnvironmentValueAt(size_t index) const {
+  const auto found = std::ranges::find(from_environment_, index, &std::pair<size_t, Value>::first);
+  return found != from_environment_.end() ? &found->second : nullptr;
+}
+
 Subscription Config::OnChange(std::initializer_list<RowKey> keys, Listener listener) {
   return Add(keys, std::move(listener), {});
 }

@@ -130,6 +130,12 @@ class Config {
   // parameters may be set, no listener is called. The error is the reason alone.
   std::expected<void, std::string> SetAtStart(std::string_view name,
                                               std::span<const std::string> words);
+  // SetAtStart for a value that the process's environment supplies. CONFIG REWRITE does not save
+  // such a value, because the next start may get another one.
+  std::expected<void, std::string> SetFromEnvironment(RowKey key,
+                                                      std::span<const std::string> words);
+  // The value that SetFromEnvironment gave the parameter, or null. Set does not change it.
+  const Value* EnvironmentValueAt(size_t index) const;
   // Whether SetAtStart gave the parameter a value, or Set if it is kKeptIfSet. It takes no lock.
   bool IsSet(RowKey key) const { return IsSetAt(key.index); }
   bool IsSetAt(size_t index) const { return set_[index].load(std::memory_order_relaxed); }
@@ -203,6 +209,7 @@ class Config {
   uint64_t next_watch_ = 1;
   Logger* logger_ = nullptr;
   Directives directives_;
+  std::vector<std::pair<size_t, Value>> from_environment_;  // It is constant once the Db opens.
 };
 
 }  // namespace holdfast::config

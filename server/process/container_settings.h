@@ -2,7 +2,7 @@
 // complete configuration and on the cgroup's limit, which a script could not read reliably.
 //
 // The main thread calls these functions before the store opens. An error is one line for the
-// operator, and it never contains the password.
+// operator.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +20,10 @@ bool RunsInContainerImage();
 // memory.
 uint64_t ContainerMaxmemory(uint64_t cgroup_bytes, uint64_t machine_bytes);
 
-// Takes the password from the environment, and gives `bind` and `maxmemory` their defaults.
-Status ApplyContainerSettings(config::Config& config);
+// Gives `bind` and `maxmemory` their defaults. The password has to be set before.
+void ApplyContainerSettings(config::Config& config);
 
-// Logs what ApplyContainerSettings has chosen. Outside the image, it warns of an unused password.
+// Logs what ApplyContainerSettings has chosen.
 void ReportContainerSettings(const config::Config& config, Logger& log);
 
 // Fails with advice if the container's user may not write to the data directory. Root accesses

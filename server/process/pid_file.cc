@@ -1,9 +1,12 @@
 #include "server/process/pid_file.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <fstream>
 #include <iterator>
+
+#include "engine/support/file_modes.h"
 
 namespace holdfast::server {
 namespace {
@@ -19,9 +22,12 @@ std::string OwnText() { return std::to_string(::getpid()) + "\n"; }
 
 bool WritePidFile(const std::string& path) {
   if (TextOf(path).find_first_not_of("0123456789 \n") != std::string::npos) return false;
-  std::ofstream file(path);
-  file << OwnText();
-  return static_cast<bool>(file.flush());
+  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kFileMode);
+  if (file < 0) return false;
+  CloseToOthers(file);
+  const std::string text = OwnText();
+  const bool written = ::write(file, text.data(), text.size()) == std::ssize(text);
+  return ::close(file) == 0 && written;
 }
 
 void RemovePidFile(const std::string& path) {

@@ -16,12 +16,16 @@
 #include <span>
 
 #include "engine/core/escaping_logger.h"
+#include "engine/support/file_modes.h"
 
 namespace holdfast::server {
 namespace {
 
+// An older version or logrotate may have created the file. It is async-signal-safe.
 int OpenFile(const std::string& path) {
-  return ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+  const int opened = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, kFileMode);
+  if (opened >= 0) CloseToOthers(opened);
+  return opened;
 }
 
 constexpr size_t kMostPrefixBytes = 64;

@@ -25,7 +25,7 @@ class ServerLog final : public Logger {
   ServerLog& operator=(const ServerLog&) = delete;
 
   // Appends to the file at `path`, also if another one is put there later; empty: standard output.
-  // An error if a store keeps its data there.
+  // An error if a store keeps its data there. The file is closed to other users.
   Status Open(const std::string& path);
   // Without a level (`loglevel nothing`), only WriteFromSignalHandler writes.
   void SetLevel(std::optional<LogLevel> level) {

@@ -6,12 +6,14 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "aof/read/log_recovery.h"
 #include "aof/read/salvage_files.h"
 #include "aof/volume_quirks.h"
+#include "engine/support/file_modes.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
@@ -86,8 +88,7 @@ class TargetDirectory final : public Backup {
   Status Take(const std::string& checkpoint, uint64_t id,
               const std::atomic<bool>& cancelled) override {
     HF_CHECK(!path_.empty() && !renamed_);
-    // First: who made the earlier one may have been killed before its name was durable.
-    if (earlier_) HF_TRY_STATUS(files_.SyncDirectory(directory_));
+    HF_TRY_STATUS(PrepareEarlier());
     if (earlier_ && !earlier_->base && earlier_->checkpoints.back().id == id) return {};
     HF_TRY_STATUS(Fill(checkpoint, id, cancelled));
     return Publish();
@@ -95,7 +96,7 @@ class TargetDirectory final : public Backup {
 
   Status TakeBase(const FileWriter& write_base, const std::atomic<bool>& cancelled) override {
     HF_CHECK(!path_.empty() && !renamed_);
-    if (earlier_) HF_TRY_STATUS(files_.SyncDirectory(directory_));
+    HF_TRY_STATUS(PrepareEarlier());
     HF_TRY_STATUS(files_.RemoveDirectory(path_));
     const std::string name = aof::BaseFileName(source_.append_filename, sequence_);
     path_ = JoinPath(WorkDirectory(), name);
@@ -117,6 +118,17 @@ class TargetDirectory final : public Backup {
   }
 
  private:
+  // Who made the earlier backup may have left it open to other users, or may have been killed
+  // before its name was durable. Its tables keep their modes, which they share with other backups.
+  Status PrepareEarlier() {
+    if (!earlier_) return {};
+    for (const std::string_view name :
+         {std::string_view(source_.append_dirname), std::string_view(source_.lock_name),
+          aof::kDamagedDirectory})
+      CloseToOthers(JoinPath(directory_, name));
+    return files_.SyncDirectory(directory_);
+  }
+
   Status RemoveFileOrCheckpoint(const std::string& path) {
     return HF_TRY(files_.IsDirectory(path)) ? aof::RemoveCheckpointDirectory(files_, path)
                                             : files_.Unlink(path);

@@ -4,13 +4,14 @@
 #include <string>
 
 #include "aof/volume_quirks.h"
+#include "engine/support/file_modes.h"
 
 namespace holdfast::snapshot {
 namespace {
 
-class DiskOfAnySize final : public rocksdb::FileSystemWrapper {
+class MachineFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  DiskOfAnySize() : FileSystemWrapper(FileSystem::Default()) {}
+  MachineFileSystem() : FileSystemWrapper(FileSystem::Default()) {}
   const char* Name() const override { return "HfMachineDisk"; }
 
   rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions& options,
@@ -20,10 +21,31 @@ class DiskOfAnySize final : public rocksdb::FileSystemWrapper {
     *bytes = aof::kUnknownFreeBytes;
     return rocksdb::IOStatus::OK();
   }
+
+  // RocksDB takes no mode. Nobody can open a file before it is closed, because its directory is.
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* context) override {
+    return CloseIfMade(path, target()->NewWritableFile(path, options, file, context));
+  }
+  rocksdb::IOStatus CreateDir(const std::string& path, const rocksdb::IOOptions& options,
+                              rocksdb::IODebugContext* context) override {
+    return CloseIfMade(path, target()->CreateDir(path, options, context));
+  }
+  rocksdb::IOStatus CreateDirIfMissing(const std::string& path, const rocksdb::IOOptions& options,
+                                       rocksdb::IODebugContext* context) override {
+    return CloseIfMade(path, target()->CreateDirIfMissing(path, options, context));
+  }
+
+ private:
+  static rocksdb::IOStatus CloseIfMade(const std::string& path, rocksdb::IOStatus made) {
+    if (made.ok()) CloseToOthers(path);
+    return made;
+  }
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> MachineDisk() { return std::make_shared<DiskOfAnySize>(); }
+std::shared_ptr<rocksdb::FileSystem> MachineDisk() { return std::make_shared<MachineFileSystem>(); }
 
 }  // namespace holdfast::snapshot

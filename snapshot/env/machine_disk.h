@@ -1,5 +1,6 @@
-// The machine's file system for RocksDB. It differs from RocksDB's own in one way: a volume that
-// reports no size counts as roomy (aof/volume_quirks.h), where RocksDB would find it full.
+// The machine's file system for RocksDB. It differs from RocksDB's own in two ways. A volume that
+// reports no size counts as roomy (aof/volume_quirks.h), where RocksDB would find it full. And what
+// it creates is closed to other users (engine/support/file_modes.h).
 //
 // It is private to snapshot/. Any thread may use it.
 #pragma once

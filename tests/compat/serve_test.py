@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """tools/serve gives a store its `dir` only where the configuration names none, in whatever form
-that was saved. What it would build and start are stand-ins."""
+that was saved, and keeps its arguments out of the process list while it builds. What it would build
+and start are stand-ins."""
 
 import os
 import shutil
@@ -30,11 +31,27 @@ def put(path, data, mode=0o644):
     os.chmod(path, mode)
 
 
-def case_dir(folder):
+def make_clone(folder):
     os.makedirs(folder + "/tools")
     shutil.copy(os.path.join(REPOSITORY, "tools", "serve"), folder + "/tools/serve")
     for program in ("tools/install-packages", "tools/build", SERVER):
         put(os.path.join(folder, program), b'#!/bin/sh\necho "$@"\n', 0o755)
+
+
+def case_secrets(folder):
+    make_clone(folder)
+    put(folder + "/tools/build", b"#!/bin/sh\ncat /proc/$PPID/cmdline >&2\nenv >&2\n", 0o755)
+    put(os.path.join(folder, SERVER), b'#!/bin/sh\nprintf "%s\\0" "$@"\n', 0o755)
+    words = [b"--requirepass", b"s3cret '\" $(id) \xff\n*", b"--save", b""]
+    run = subprocess.run([folder + "/tools/serve", *words], check=True, capture_output=True,
+                         umask=0)
+    expect("the build sees no secret", b"serve\0" in run.stderr and b"s3cret" not in run.stderr)
+    expect("the server gets every word", run.stdout.split(b"\0")[-5:-1] == words)
+    expect("the data directory is private", os.stat(folder + "/data").st_mode & 0o777 == 0o750)
+
+
+def case_dir(folder):
+    make_clone(folder)
 
     def gives_dir(text, form):
         put(folder + "/my.conf", form(text))
@@ -52,4 +69,4 @@ def case_dir(folder):
 
 
 if __name__ == "__main__":
-    sys.exit(1 if run_cases([case_dir], lambda case, folder: case(folder)) else 0)
+    sys.exit(1 if run_cases([case_dir, case_secrets], lambda case, folder: case(folder)) else 0)

@@ -41,6 +41,8 @@ def expect_owned(data):
     files = [path for path in data.rglob("*") if path.name != "server-output.txt"]
     foreign = [path for path in files if (path.lstat().st_uid, path.lstat().st_gid) != OWNER]
     expect("all files belong to the owner, but not %s" % foreign, files and not foreign)
+    exposed = [path for path in files if path.lstat().st_mode & 0o007]
+    expect("all files are closed to others, but not %s" % exposed, not exposed)
 
 
 def server_of_owner(binary, data, flags=()):

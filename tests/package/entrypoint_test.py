@@ -114,10 +114,38 @@ def case_unusable_password(binary, folder):
                                    ("", "empty", "is empty"), ("s3cret", "empty", "is set too"),
                                    ("s3cret" * 700, "", "longer than 4096"),
                                    ("", "/dev/zero", "longer than 4096")):
-        image = Image(binary, folder, HOLDFAST_PASSWORD=password, HOLDFAST_PASSWORD_FILE=file)
-        status, output = image.run(*image.listening)
-        expect("the start is refused with %r: %s" % (reason, output),
-               status == 1 and reason in output and "s3cret" not in output)
+        for container in ("1", ""):
+            image = Image(binary, folder, HOLDFAST_CONTAINER=container, HOLDFAST_PASSWORD=password,
+                          HOLDFAST_PASSWORD_FILE=file)
+            status, output = image.run(*image.listening)
+            expect("the start is refused with %r: %s" % (reason, output),
+                   status == 1 and reason in output and "s3cret" not in output)
+
+
+def case_rewrite(binary, folder):
+    conf = Path(folder, "redis.conf")
+    conf.write_text("daemonize yes\n")
+    with Image(binary, folder, HOLDFAST_PASSWORD="s3cret").serving("redis.conf") as client:
+        client.must("AUTH", "s3cret")
+        client.must("CONFIG", "REWRITE")
+    text = conf.read_text()
+    expect("the file gets nothing from the environment: %s" % text,
+           "s3cret" not in text and "\nbind " not in text and "daemonize yes\n" in text)
+
+
+def case_arguments_of_tini(binary, folder):
+    """Both programs are stand-ins that print their arguments."""
+    for name, script in (("tini", 'echo "$*" >&2; shift 2; exec "$@"'),
+                         ("holdfast-entrypoint", 'printf "%s\\0" "$@"; env >environment')):
+        Path(folder, name).write_text("#!/bin/sh\n%s\n" % script)
+        Path(folder, name).chmod(0o755)
+    words = [b"--requirepass", PASSWORD, b"", *b"a b c d e f g h *".split()]
+    done = subprocess.run([ENTRYPOINT.with_name("init"), *words], cwd=folder, capture_output=True,
+                          env={"PATH": folder + os.pathsep + os.environ["PATH"]}, timeout=60)
+    expect("tini gets no secret: %s" % done,
+           done.stderr.startswith(b"-s --") and b"s3cret" not in done.stderr)
+    expect("the entry point gets every word", done.stdout.split(b"\0")[:-1] == words)
+    expect("it inherits no copy", b"HOLDFAST_WORD" not in Path(folder, "environment").read_bytes())
 
 
 def case_network(binary, folder):
@@ -169,8 +197,9 @@ def case_outside_the_image(binary, folder):
     image = Image(binary, folder, HOLDFAST_CONTAINER="", HOLDFAST_HEALTH_SOCKET="",
                   HOLDFAST_PASSWORD="s3cret")
     with image.serving("--protected-mode", "no") as client:
+        expect("a login is needed", str(client.command("PING")).startswith("NOAUTH"))
+        client.must("AUTH", "s3cret")
         expect("bind has its usual default", setting(client, "bind") == LOOPBACK)
-    expect("the log warns", b"HOLDFAST_PASSWORD is ignored" in image.log())
     expect("'health' is the name of a file", "CONFIG FILE ERROR" in image.health()[1])
 
 

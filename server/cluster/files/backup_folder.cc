@@ -146,10 +146,6 @@ Result<uint64_t> BackupFolder::CopyPart(const std::string& group, const Checkpoi
   HF_TRY_STATUS(RemoveStagedFiles(part));
   for (const std::string& made : {part, logs, checkpoint})
     HF_TRY_STATUS(files_.CreateDirectory(made));
-  // The command lacks the umask of the service, which keeps the data from other users.
-  std::error_code ignored;  // Some file systems have no permissions.
-  std::filesystem::permissions(part, std::filesystem::perms::others_all,
-                               std::filesystem::perm_options::remove, ignored);
   snapshot::CheckpointMetadata earlier;
   if (!earlier_checkpoint.empty())
     earlier = HF_TRY(snapshot::ReadCheckpoint(files_, earlier_checkpoint));

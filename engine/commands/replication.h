@@ -14,6 +14,10 @@
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
 
+namespace holdfast::keyspace {
+class LockedShards;
+}
+
 namespace holdfast::commands {
 
 struct Session;
@@ -44,7 +48,7 @@ enum class LinkState : uint8_t {
   kVerifying,
   kLoading,
   kStreaming,
-  kStopped,  // It has met data that it cannot apply, and waits for REPLICAOF.
+  kStopped,  // It has met data that it cannot apply, or that must not replace its own.
 };
 
 struct LinkFigures {
@@ -116,8 +120,13 @@ class Replication {
   virtual void ResetCounters() = 0;
 
   // Asks the store to follow `primary`, or none. Returns false if it does that already, unless the
-  // link has stopped. A standalone store calls this itself when `replicaof` changes.
+  // link has stopped. A standalone store calls this itself when `replicaof` changes. Until the link
+  // is up, the primary's data may replace the store's whatever data set it is.
   virtual bool Follow(const std::optional<Endpoint>& primary) = 0;
+  // Brings AwaitsFirstSync up to date at once. `locks` are those that the caller holds.
+  virtual void CheckForData(keyspace::LockedShards& locks) = 0;
+  // Whether the store is a standalone replica that has neither its primary's data nor any other.
+  virtual bool AwaitsFirstSync() const = 0;
   // Returns nothing until the last request has taken effect. The result is then the log position
   // that a reply must wait for.
   virtual std::optional<uint64_t> Settled() const = 0;

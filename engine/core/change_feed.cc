@@ -44,14 +44,6 @@ std::string_view ReasonOfLack(uint8_t feature) {
 
 }  // namespace
 
-std::string NewStreamId(RandomSource& random) {
-  constexpr size_t kIdBytes = 40;
-  std::string id;
-  while (id.size() < kIdBytes) id += fmt::format("{:016x}", random.NextRandom());
-  id.resize(kIdBytes);
-  return id;
-}
-
 uint8_t FeaturesOfCommand(std::span<const std::string_view> args) {
   if (const auto type = memtable::ModuleTypeOfCommand(args))
     return kModuleTypes | (memtable::NeedsHoldfast(*type, args) ? kOwnTypes : 0);
@@ -135,6 +127,21 @@ PrimaryPosition ChangeFeed::OwnPosition() const {
   return PositionOfOwnEnd();
 }
 
+std::string ChangeFeed::data_set() const {
+  const MutexLock lock(mutex_);
+  return data_set_;
+}
+
+void ChangeFeed::set_data_set(std::string data_set) {
+  const MutexLock lock(mutex_);
+  data_set_ = std::move(data_set);
+}
+
+std::string ChangeFeed::ChooseId() {
+  if (data_set_.empty()) data_set_ = NewDataSet(DataSetOrigin::kExistingData, random_);
+  return NewStreamId(random_, data_set_);
+}
+
 void ChangeFeed::SkipTo(uint64_t offset) {
   const MutexLock lock(mutex_);
   HF_CHECK(!active_ && offset >= end_);
@@ -186,10 +193,9 @@ void ChangeFeed::Relay(std::string_view bytes, const aof::LogBatch& batch, uint6
 
 // Offset 0 is what a replica acknowledges while it loads, so WAIT never asks for that one.
 void ChangeFeed::Promote() {
-  std::string id = NewStreamId(random_);
   const MutexLock lock(mutex_);
   if (!std::exchange(follows_, false) || !active_) return;
-  ChangeId(std::move(id));
+  ChangeId(ChooseId());
   database_ = FeedPart::kAnyDatabase;
   changes_end_ = std::max<uint64_t>(end_, 1);
   ack_request_end_ = sync_request_end_ = 0;
@@ -278,7 +284,6 @@ void ChangeFeed::RequireFeatures(uint8_t features, uint64_t offset) {
 
 PrimaryPosition ChangeFeed::Attach(uint64_t reader, uint8_t features,
                                    const PrimaryPosition& applied) {
-  const std::string id = NewStreamId(random_);
   const MutexLock lock(mutex_);
   if (follows_) {
     Reader& place = readers_[reader] = {.offset = applied.offset, .features = features};
@@ -287,7 +292,7 @@ PrimaryPosition ChangeFeed::Attach(uint64_t reader, uint8_t features,
     return applied;
   }
   if (!std::exchange(active_, true)) {
-    id_ = id;
+    id_ = ChooseId();
     // The changes before the stream count as one byte, which a replica that is still loading lacks.
     changes_end_ = begin_ = ++end_;
   }

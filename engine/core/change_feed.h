@@ -26,6 +26,7 @@
 
 #include "engine/commands/replication.h"
 #include "engine/config/config.h"
+#include "engine/core/data_set_id.h"
 #include "engine/core/log_handle.h"
 #include "engine/core/primary_position.h"
 #include "engine/core/stream_names.h"
@@ -51,8 +52,6 @@ enum StreamFeature : uint8_t {
   kModuleTypes = 8,    // It has JSON documents and Bloom filters.
   kOwnTypes = 16,      // It has the forms of those types that only Holdfast has.
 };
-// Returns a new replication ID.
-std::string NewStreamId(RandomSource& random);
 // Returns the features that a logged command needs.
 uint8_t FeaturesOfCommand(std::span<const std::string_view> args);
 
@@ -97,6 +96,10 @@ class ChangeFeed {
   PrimaryPosition OwnPosition() const HF_EXCLUDES(mutex_);
 
   // ---- The history
+  // The IDs that this store chooses name this data set. If it is empty, the first of them begins a
+  // new one.
+  std::string data_set() const HF_EXCLUDES(mutex_);
+  void set_data_set(std::string data_set) HF_EXCLUDES(mutex_);
   // The next stream begins after this offset. There is none at present.
   void SkipTo(uint64_t offset) HF_EXCLUDES(mutex_);
   // Ends the store's own stream, and returns its position. A primary may continue it.
@@ -152,6 +155,7 @@ class ChangeFeed {
   void Trim() HF_REQUIRES(mutex_);
   void Wake() HF_REQUIRES(mutex_);
   void CutOffReaders(std::string_view reason) HF_REQUIRES(mutex_);
+  std::string ChooseId() HF_REQUIRES(mutex_);
   void ChangeId(std::string id) HF_REQUIRES(mutex_);
   void EndHistory(std::string_view reason) HF_REQUIRES(mutex_);
   bool IsOwn() const HF_REQUIRES(mutex_) { return active_ && !follows_; }
@@ -169,6 +173,7 @@ class ChangeFeed {
   StreamNames names_ HF_GUARDED_BY(mutex_);
   bool follows_ HF_GUARDED_BY(mutex_) = false;
   bool active_ HF_GUARDED_BY(mutex_) = false;
+  std::string data_set_ HF_GUARDED_BY(mutex_);
   std::string id_ HF_GUARDED_BY(mutex_);
   std::string previous_id_ HF_GUARDED_BY(mutex_);
   uint64_t previous_end_ HF_GUARDED_BY(mutex_) = 0;

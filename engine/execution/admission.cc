@@ -8,6 +8,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/cluster_node.h"
 #include "engine/commands/persistence.h"
+#include "engine/commands/replication.h"
 #include "engine/execution/cluster/slot_gate.h"
 #include "engine/execution/script_scheduler.h"
 #include "engine/execution/stages/long_arguments.h"
@@ -24,6 +25,10 @@ using commands::Session;
 using commands::WaitReason;
 
 namespace {
+
+constexpr std::string_view kAwaitsFirstSyncText =
+    "LOADING this replica has not received its primary's data yet. INFO replication shows the "
+    "state of its link, and REPLICAOF NO ONE makes it an empty primary.";
 
 // A command that can only delete is let through where commands that add data are refused. RENAME
 // and PERSIST free nothing, and EXPIRE may do so only much later.
@@ -232,8 +237,12 @@ inline aof::AdmissionState Admission::AskLog(const Session& session,
     return reject(WriteVerdict::kHidesDataText);
   if (thread_.batch.loading() && !entry.Has(commands::kLoading)) [[unlikely]]
     return reject(commands::kLoadingText);
-  if (verdict.IsIncomplete() && NeedsWholeData(session, entry)) [[unlikely]]
-    return reject(commands::kLoadingText);
+  if (verdict.IsIncomplete() && NeedsWholeData(session, entry)) [[unlikely]] {
+    if (!thread_.execution.services().replication->AwaitsFirstSync())
+      return reject(commands::kLoadingText);
+    // Whoever starts a replica may wait for PING before starting its primary.
+    if (entry.spec->name != std::string_view("ping")) return reject(kAwaitsFirstSyncText);
+  }
   return false;
 }
 

@@ -76,11 +76,11 @@ bool SyncFile::IsWanted() const {
          (core_.log().writer() != nullptr && core_.config().Bool("appendonly"));
 }
 
-Status SyncFile::AllowUnsafe(std::string_view finding, std::string_view consequence) const {
+Status SyncFile::AllowUnsafe(std::string_view finding, std::string_view remedy,
+                             std::string_view consequence) const {
   if (!core_.config().Bool("repl-allow-unsafe-sync")) {
-    return MakeError(
-        ErrorCode::kNoSpace,
-        fmt::format("{}: free disk space, or set 'repl-allow-unsafe-sync yes'", finding));
+    return MakeError(ErrorCode::kNoSpace,
+                     fmt::format("{}: {}, or set 'repl-allow-unsafe-sync yes'", finding, remedy));
   }
   core_.Report(LogLevel::kWarning,
                fmt::format("Replication: {}. {}, because 'repl-allow-unsafe-sync' is set", finding,
@@ -106,7 +106,7 @@ Status SyncFile::MakeRoomForTransfer(uint64_t announced_bytes) {
       fmt::format("the disk has no room for another RDB file beside {}, which is the only whole "
                   "copy of the data",
                   Path()),
-      "That file is deleted"));
+      "free disk space", "That file is deleted"));
   return Remove();
 }
 
@@ -136,13 +136,6 @@ Status SyncFile::Keep(File& file, SyncLabel& label) {
   HF_CHECK(label.rdb_bytes > 0);
   FileSystem& files = core_.file_system();
   const std::string directory = core_.config().StoreDirectory();
-  if (const uint64_t free = HF_TRY(files.FreeBytes(directory)); free < label.rdb_bytes) {
-    HF_TRY_STATUS(AllowUnsafe(
-        fmt::format("the disk has {} bytes free, which may be too few to keep both the RDB file of "
-                    "{} bytes and the data that is loaded from it",
-                    free, label.rdb_bytes),
-        "The full synchronization goes on"));
-  }
   label.tag = ChooseTag();
   const std::string text = FormatLabel(label);
   const std::string_view parts[] = {text};
@@ -267,7 +260,7 @@ void SyncFile::TickStandalone(Release& release) {
         scheduler_.StartSave(/*schedule=*/true, SaveOrigin::kReplication).has_value();
   } else if (!has_log && scheduler_.RanOutOfSpaceSince(release.mark) &&
              AllowUnsafe(fmt::format("the disk has no room to save the data beside {}", Path()),
-                         "That file is deleted before the data is durable") &&
+                         "free disk space", "That file is deleted before the data is durable") &&
              Remove()) {
     static_cast<void>(scheduler_.StartSave(/*schedule=*/true, SaveOrigin::kReplication));
   }

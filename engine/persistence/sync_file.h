@@ -53,6 +53,10 @@ class SyncFile {
 
   // A store that persists nothing keeps no file.
   bool IsWanted() const;
+  // Refuses a step that endangers the last whole copy of the data, with kNoSpace. With
+  // `repl-allow-unsafe-sync`, it logs the consequence instead.
+  Status AllowUnsafe(std::string_view finding, std::string_view remedy,
+                     std::string_view consequence) const;
   // Creates the file that receives the next transfer. `announced_bytes` is 0 if its size is
   // unknown.
   Result<std::unique_ptr<File>> BeginTransfer(uint64_t announced_bytes) HF_EXCLUDES(mutex_);
@@ -83,7 +87,6 @@ class SyncFile {
 
   std::string IncomingPath() const;
   Status MakeRoomForTransfer(uint64_t announced_bytes) HF_REQUIRES(mutex_);
-  Status AllowUnsafe(std::string_view finding, std::string_view consequence) const;
   uint32_t ChooseTag() const;
   bool HasCurrentPosition() HF_REQUIRES(mutex_);
   void TickInCluster(const Release& release, const PrimaryPosition& position) HF_REQUIRES(mutex_);

@@ -3,13 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <span>
 #include <string>
 #include <utility>
 
-#include "aof/check/time_text.h"
 #include "aof/read/preamble.h"
 #include "engine/core/settings_keeper.h"
-#include "engine/keyspace/locked_shards.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/replication/sync_load.h"
 #include "engine/support/printable.h"
@@ -28,23 +27,11 @@ std::unexpected<Error> AboutRdb(std::string_view what, const Error& error) {
 
 std::unexpected<Error> SyncCancelled() { return MakeError(ErrorCode::kUnavailable, "cancelled"); }
 
-uint64_t CountReplacedKeys(keyspace::Keyspace& keyspace) {
-  keyspace::LockedShards locks(keyspace);
-  uint64_t keys = 0;
-  for (int i = 0; i < keyspace.databases(); ++i) keys += keyspace.SizeOf(locks, i).keys;
-  return keys;
-}
-
-// A cluster is rarely meant to be a replica, and a single command empties all of its nodes. The
-// deletion is logged in this millisecond or later.
-void WarnIfClusterLosesKeys(Core& core) {
-  const uint64_t keys = core.role() != nullptr ? CountReplacedKeys(core.keyspace()) : 0;
-  if (keys == 0) return;
-  core.Report(LogLevel::kWarning,
-              fmt::format("Replication: the primary's data replaces the cluster's {} key{}. For as "
-                          "long as a node has that history, 'aof-check --at {} --restore NEW_DIR' "
-                          "on its directory restores the present data",
-                          keys, keys == 1 ? "" : "s", aof::UnixTimeText(core.clock().NowMs() - 1)));
+uint64_t BytesInLog(std::span<const std::string_view> args) {
+  constexpr uint64_t kFramingBytes = 7;
+  uint64_t bytes = kFramingBytes;
+  for (const std::string_view arg : args) bytes += arg.size() + kFramingBytes;
+  return bytes;
 }
 
 }  // namespace
@@ -60,6 +47,7 @@ bool KeepWaiting(const LinkParts& parts, std::string_view reason) {
 
 Status FullSync::Run() {
   Core& core = parts_.core;
+  HF_TRY_STATUS(CheckDataSet(std::nullopt));
   const int64_t started_ms = core.clock().MonotonicMs();
   core.Report(LogLevel::kNotice, "Replication: a full synchronization has begun");
   keeps_file_ = persistence_.sync_file().IsWanted();
@@ -73,6 +61,20 @@ Status FullSync::Run() {
   return {};
 }
 
+Status FullSync::CheckDataSet(std::optional<DataPresence> file) {
+  if (parts_.control.IsOrdered()) return {};
+  objection_ = guard_.Objection(parts_.job.primary.value_or(commands::Endpoint{}), offer_.id, file);
+  return objection_.empty() ? Status() : MakeError(ErrorCode::kDenied, std::string(objection_));
+}
+
+Status FullSync::Keep(File& file, SyncLabel& label) {
+  incoming_.replaces_data = guard_.AtRisk().any();
+  incoming_.is_same_data_set = guard_.IsOwnDataSet(offer_.id);
+  incoming_.is_ordered = parts_.control.IsOrdered();
+  HF_TRY_STATUS(CheckRoomForLoad(parts_.core, persistence_, file, incoming_));
+  return persistence_.sync_file().Keep(file, label);
+}
+
 Status FullSync::Replace() {
   Core& core = parts_.core;
   Result<SpoolFile> file = CreateFile();
@@ -81,13 +83,14 @@ Status FullSync::Replace() {
   if (!bytes) return AboutRdb("was not received", bytes.error());
   if (const Status verified = Verify(*file, *bytes); !verified)
     return AboutRdb("was rejected, and the data is unchanged", verified.error());
+  HF_TRY_STATUS(CheckDataSet(in_file_));
   if (!parts_.control.BeginChanges(parts_.job)) return SyncCancelled();
   SyncLabel label{.rdb_bytes = *bytes, .id = offer_.id, .offset = offer_.offset};
-  const Status kept = keeps_file_ ? persistence_.sync_file().Keep(file->file(), label) : Status();
+  const Status kept = keeps_file_ ? Keep(file->file(), label) : Status();
   if (!kept) return AboutRdb("cannot be kept, and the data is unchanged", kept.error());
+  guard_.Inherit(parts_.job.primary.value_or(commands::Endpoint{}), offer_.id, /*replaces=*/true);
   core.Report(LogLevel::kNotice,
               fmt::format("Replication: replacing the data by an RDB file of {} bytes", *bytes));
-  if (!parts_.writer.position().incomplete) WarnIfClusterLosesKeys(core);
   // The load goes on if the connection breaks or another request comes, because half of the data is
   // worth nothing.
   const auto waiting = [this](std::string_view reason) {
@@ -159,8 +162,9 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
     figures.rdb_bytes = figures.rdb_received_bytes = bytes;
   });
   const bool skips = parts_.core.config().Bool("skip-unsupported-types");
-  const auto rdb =
-      HF_TRY(snapshot::RdbPreambles({.skips_unsupported_types = skips})(file.file(), bytes));
+  snapshot::RdbCounts counts;
+  const auto rdb = HF_TRY(snapshot::RdbPreambles(
+      {.counts = &counts, .skips_unsupported_types = skips})(file.file(), bytes));
   for (aof::LogBatch batch; HF_TRY(rdb->Next(batch)); batch.Clear()) {
     if (!parts_.control.IsCurrent(parts_.job)) return SyncCancelled();
     for (const aof::LogCommand& command : batch.commands) {
@@ -172,6 +176,8 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
       std::string refusal = parts_.core.settings().RefusalOfLogged(batch.Args(command));
       if (refusal.empty()) refusal = HF_TRY(screen_(batch.Args(command), /*of_preamble=*/true));
       if (!refusal.empty()) return MakeError(ErrorCode::kUnsupported, refusal);
+      in_file_.functions |= batch.Args(command).front() == "FUNCTION";
+      incoming_.command_bytes += BytesInLog(batch.Args(command));
     }
     parts_.control.UpdateFigures(
         [&rdb](LinkFigures& figures) { figures.rdb_done_bytes = rdb->offset(); });
@@ -180,6 +186,9 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
   }
   if (rdb->offset() != bytes)
     return MakeError(ErrorCode::kCorruption, "other bytes follow its end");
+  incoming_.rdb_bytes = bytes;
+  incoming_.keys = counts.loaded;
+  in_file_.keys = incoming_.keys > 0;
   if (const std::string description = rdb->Describe(); description.contains("warning: "))
     parts_.core.Report(LogLevel::kWarning, "Replication: the primary's RDB file: " + description);
   return {};

@@ -14,7 +14,8 @@ void LinkControl::Replace(const std::optional<commands::Endpoint>& primary) {
   if (primary && job_.primary)
     down_since_ms = was_up ? figures_.last_input_ms : figures_.down_since_ms;
   job_ = {.number = job_.number + 1, .primary = primary};
-  halted_ = false;
+  halted_ = refused_ = false;
+  if (!primary) synchronized_ = empty_ = false;
   figures_ = {.down_since_ms = down_since_ms, .input_bytes = figures_.input_bytes};
   changed_.NotifyAll();
 }
@@ -23,7 +24,8 @@ bool LinkControl::Request(const std::optional<commands::Endpoint>& primary) {
   const MutexLock lock(mutex_);
   const bool incomplete = position_.Get().position.incomplete;
   const bool same = primary == job_.primary;
-  if (same && !halted_ && (primary || !incomplete || !job_.settled)) return false;
+  ordered_ = primary && !(same && figures_.state == commands::LinkState::kStreaming);
+  if (same && !halted_ && !refused_ && (primary || !incomplete || !job_.settled)) return false;
   const bool may_resume = !(same && halted_);
   Replace(primary);
   job_.may_resume = may_resume;
@@ -31,6 +33,37 @@ bool LinkControl::Request(const std::optional<commands::Endpoint>& primary) {
   job_.settled = !in_cluster_ && (primary || (!changing_ && !incomplete));
   if (job_.settled && !primary) position_.ForgetOffset();
   return true;
+}
+
+void LinkControl::Configure(const std::optional<commands::Endpoint>& primary) {
+  HF_CHECK(!in_cluster_);
+  const MutexLock lock(mutex_);
+  if (primary) Replace(primary);
+}
+
+bool LinkControl::IsOrdered() const {
+  const MutexLock lock(mutex_);
+  return ordered_;
+}
+
+void LinkControl::NoteSynchronized() {
+  const MutexLock lock(mutex_);
+  synchronized_ = true;
+}
+
+bool LinkControl::IsUnsynchronized() const {
+  const MutexLock lock(mutex_);
+  return !in_cluster_ && job_.primary && !synchronized_;
+}
+
+void LinkControl::NoteEmpty(bool is_empty) {
+  const MutexLock lock(mutex_);
+  empty_ = is_empty && !in_cluster_ && job_.primary;
+}
+
+bool LinkControl::AwaitsFirstSync() const {
+  const MutexLock lock(mutex_);
+  return empty_ && !synchronized_ && !position_.Get().position.incomplete;
 }
 
 bool LinkControl::RequestFullSync() {
@@ -51,6 +84,7 @@ void LinkControl::FollowCluster(bool drops_request) {
   HF_CHECK(in_cluster_);
   const MutexLock lock(mutex_);
   if (!job_.settled && !drops_request) return;
+  if (drops_request) ordered_ = refused_ = false;  // Another leader may establish the link.
   const std::optional<commands::Endpoint> recorded = position_.Get().position.primary;
   if (!job_.settled || recorded != job_.primary) Replace(recorded);
 }
@@ -66,7 +100,9 @@ commands::LinkFigures LinkControl::Figures() const {
   const PrimaryPosition position = position_.Get().position;
   commands::LinkFigures figures = figures_;
   figures.primary = job_.primary;
-  if (halted_) figures.state = commands::LinkState::kStopped;
+  const bool probes = figures.state == commands::LinkState::kWaiting ||
+                      figures.state == commands::LinkState::kHandshake;
+  if (halted_ || (refused_ && probes)) figures.state = commands::LinkState::kStopped;
   figures.id = position.id;
   figures.applied_offset = position.offset;
   figures.received_offset = std::max(figures.received_offset, position.offset);
@@ -122,6 +158,22 @@ void LinkControl::Settle(const Job& job, uint64_t log_position) {
   if (job_.number != job.number) return;
   job_.settled = true;
   settled_position_ = log_position;
+}
+
+void LinkControl::Establish(const Job& job) {
+  const MutexLock lock(mutex_);
+  if (job_.number != job.number) return;
+  ordered_ = refused_ = false;
+  synchronized_ = true;
+  figures_.state = commands::LinkState::kStreaming;
+  figures_.received_offset = 0;
+  figures_.down_since_ms.reset();
+  figures_.error.clear();
+}
+
+void LinkControl::SetRefused(const Job& job, bool refused) {
+  const MutexLock lock(mutex_);
+  if (job_.number == job.number) refused_ = refused;
 }
 
 void LinkControl::Halt(const Job& job) {

@@ -33,6 +33,17 @@ class LinkControl {
   // See commands::Replication for these two.
   bool Request(const std::optional<commands::Endpoint>& primary) HF_EXCLUDES(mutex_);
   std::optional<uint64_t> Settled() const HF_EXCLUDES(mutex_);
+  // A standalone store starts with this primary. Unlike a request, that is no operator's order.
+  void Configure(const std::optional<commands::Endpoint>& primary) HF_EXCLUDES(mutex_);
+  // Whether an operator has asked for the current primary, and the link has not been up since.
+  bool IsOrdered() const HF_EXCLUDES(mutex_);
+  // The store has had a primary's data since it was last a primary itself.
+  void NoteSynchronized() HF_EXCLUDES(mutex_);
+  // Whether the store is a standalone replica for which that is not so.
+  bool IsUnsynchronized() const HF_EXCLUDES(mutex_);
+  void NoteEmpty(bool is_empty) HF_EXCLUDES(mutex_);
+  // See commands::Replication.
+  bool AwaitsFirstSync() const HF_EXCLUDES(mutex_);
   // Makes a replica copy all data again. Returns false if the store follows no primary.
   bool RequestFullSync() HF_EXCLUDES(mutex_);
   // Takes over the primary that a cluster has recorded. A request that is not settled stays, unless
@@ -55,6 +66,10 @@ class LinkControl {
   bool BeginChanges(const Job& job) HF_EXCLUDES(mutex_);
   void EndChanges() HF_EXCLUDES(mutex_);
   void Settle(const Job& job, uint64_t log_position) HF_EXCLUDES(mutex_);
+  // The link is up, which uses up the operator's order.
+  void Establish(const Job& job) HF_EXCLUDES(mutex_);
+  // Whether the last attempt has refused the primary's data. The thread goes on trying.
+  void SetRefused(const Job& job, bool refused) HF_EXCLUDES(mutex_);
   // The link stays down until the next request.
   void Halt(const Job& job) HF_EXCLUDES(mutex_);
 
@@ -75,6 +90,10 @@ class LinkControl {
   uint64_t settled_position_ HF_GUARDED_BY(mutex_) = 0;
   bool changing_ HF_GUARDED_BY(mutex_) = false;
   bool halted_ HF_GUARDED_BY(mutex_) = false;
+  bool refused_ HF_GUARDED_BY(mutex_) = false;
+  bool ordered_ HF_GUARDED_BY(mutex_) = false;
+  bool synchronized_ HF_GUARDED_BY(mutex_) = false;
+  bool empty_ HF_GUARDED_BY(mutex_) = false;
   bool closing_ HF_GUARDED_BY(mutex_) = false;
   commands::LinkFigures figures_ HF_GUARDED_BY(mutex_);
 };

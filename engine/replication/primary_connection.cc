@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "engine/core/change_feed.h"
+#include "engine/core/data_set_id.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -29,10 +29,18 @@ PrimaryConnection::~PrimaryConnection() {
   if (listed_) core_.clients().Remove(session_);
 }
 
-Result<SyncOffer> PrimaryConnection::Open(const PrimaryPosition& position, bool promotes) {
+Status PrimaryConnection::Open() {
   HF_TRY_STATUS(Connect());
   control_.UpdateFigures([](auto& figures) { figures.state = commands::LinkState::kHandshake; });
-  HF_TRY_STATUS(Introduce());
+  return Introduce();
+}
+
+bool PrimaryConnection::ShowsStream(std::string_view id) {
+  const Result<std::string> info = redis_->AskForText({"INFO", "replication"});
+  return info && info->contains("master_replid:" + std::string(id));
+}
+
+Result<SyncOffer> PrimaryConnection::Start(const PrimaryPosition& position, bool promotes) {
   SyncOffer offer = HF_TRY(RequestStream(position, promotes));
   const int64_t now_ms = core_.clock().MonotonicMs();
   control_.UpdateFigures([now_ms](auto& figures) { figures.last_input_ms = now_ms; });

@@ -34,9 +34,13 @@ class PrimaryConnection final : private commands::ClientConnection {
   PrimaryConnection(const PrimaryConnection&) = delete;
   PrimaryConnection& operator=(const PrimaryConnection&) = delete;
 
-  // Connects, logs in and asks for the stream after `position`, which may be void. With `promotes`
-  // it asks the other server, which is this store's replica, to become the primary.
-  Result<SyncOffer> Open(const PrimaryPosition& position, bool promotes);
+  // Connects and logs in. The other methods need this.
+  Status Open();
+  // Whether the primary shows this replication ID in INFO. It may not allow that command.
+  bool ShowsStream(std::string_view id);
+  // Asks for the stream after `position`, which may be void. With `promotes` it asks the other
+  // server, which is this store's replica, to become the primary.
+  Result<SyncOffer> Start(const PrimaryPosition& position, bool promotes);
   // It is absent unless PSYNC has been sent, and empty if there was no answer.
   const std::optional<std::string>& psync_answer() const { return psync_answer_; }
   // Returns 0 if nothing has arrived within `wait`. The error that ended the connection comes only

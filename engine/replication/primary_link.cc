@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "engine/core/change_feed.h"
+#include "engine/core/data_set_id.h"
 #include "engine/execution/execution.h"
+#include "engine/replication/data_set_guard.h"
 #include "engine/replication/failover.h"
 #include "engine/replication/full_sync.h"
 #include "engine/replication/primary_connection.h"
@@ -28,11 +30,12 @@ constexpr std::chrono::milliseconds kLongestRepairDelay{60'000};
 }  // namespace
 
 PrimaryLink::PrimaryLink(Execution& execution, StorePersistence& persistence, LinkControl& control,
-                         Failover& failover, Callbacks callbacks)
+                         DataSetGuard& guard, Failover& failover, Callbacks callbacks)
     : execution_(execution),
       core_(execution.core()),
       persistence_(persistence),
       control_(control),
+      guard_(guard),
       failover_(failover),
       callbacks_(std::move(callbacks)) {}
 
@@ -116,12 +119,22 @@ Status PrimaryLink::EndOwnStream(const LinkControl::Job& job, PrimaryWriter& wri
   return {};
 }
 
+// A primary writes a whole RDB file for each PSYNC, so a stream that was refused is not requested
+// again.
 Result<SyncOffer> PrimaryLink::Connect(const LinkParts& parts) {
   const bool may_resume =
       !data_differs_ && (parts.job.may_resume || full_sync_job_ == parts.job.number);
   const bool promotes = failover_.state() == commands::FailoverState::kInProgress;
+  const Status opened = parts.connection.Open();
+  if (opened && refusal_ && refusal_->job == parts.job.number && !control_.IsOrdered() &&
+      guard_.AtRisk().any() && parts.connection.ShowsStream(refusal_->stream_id)) {
+    has_refused_ = true;
+    return std::unexpected(refusal_->error);
+  }
   Result<SyncOffer> offer =
-      parts.connection.Open(may_resume ? parts.writer.position() : PrimaryPosition{}, promotes);
+      opened ? parts.connection.Start(may_resume ? parts.writer.position() : PrimaryPosition{},
+                                      promotes)
+             : std::unexpected(opened.error());
   const std::optional<std::string>& answer = parts.connection.psync_answer();
   if (!promotes || !control_.IsCurrent(parts.job)) return offer;
   if (answer) {
@@ -136,32 +149,37 @@ Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
   retry_delay_ = std::max(2 * retry_delay_, kFirstRetryDelay);
   if (const Status ended = EndOwnStream(job, writer); !ended) return ended.error();
   interrupted_sync_.CompleteBeforeConnecting(job, writer);
+  if (control_.IsUnsynchronized()) {
+    control_.NoteEmpty(!PresenceIn(execution_).any());
+    callbacks_.changed();
+  }
   PrimaryConnection connection(core_, control_, job);
   const LinkParts parts{core_, control_, job, writer, connection};
   Result<SyncOffer> offer = Connect(parts);
   retry_delay_ =
       std::min(retry_delay_, offer && offer->full ? kLongestSyncDelay : kLongestConnectDelay);
   if (!offer) return offer.error();
-  if (const Status done = Synchronize(parts, *std::move(offer)); !done) return done.error();
+  if (const Status done = Synchronize(parts, *offer); !done) return done.error();
   reported_error_.clear();
-  control_.UpdateFigures([](commands::LinkFigures& figures) {
-    figures.state = commands::LinkState::kStreaming;
-    figures.received_offset = 0;
-    figures.down_since_ms.reset();
-    figures.error.clear();
-  });
+  refusal_.reset();
+  control_.Establish(job);
   callbacks_.changed();
   return Stream(parts);
 }
 
-Status PrimaryLink::Synchronize(const LinkParts& parts, SyncOffer offer) {
+Status PrimaryLink::Synchronize(const LinkParts& parts, const SyncOffer& offer) {
   if (offer.full) {
-    HF_TRY_STATUS(FullSync(parts, persistence_, std::move(offer), callbacks_.make_screen()).Run());
+    FullSync sync(parts, persistence_, guard_, offer, callbacks_.make_screen());
+    Status done = sync.Run();
+    if (!sync.objection().empty())
+      return std::unexpected(Refuse(parts, offer.id, sync.objection()));
+    HF_TRY_STATUS(std::move(done));
     full_sync_job_ = parts.job.number;
     data_differs_ = false;
     return {};
   }
   if (!control_.BeginChanges(parts.job)) return MakeError(ErrorCode::kUnavailable, "cancelled");
+  guard_.Inherit(parts.job.primary.value_or(commands::Endpoint{}), offer.id, /*replaces=*/false);
   PrimaryPosition position = parts.writer.position();
   position.id = offer.id;  // The primary has a new ID after a failover.
   HF_TRY_STATUS(parts.writer.Record(
@@ -170,6 +188,33 @@ Status PrimaryLink::Synchronize(const LinkParts& parts, SyncOffer offer) {
   core_.Report(LogLevel::kNotice,
                fmt::format("Replication: resumed the stream at offset {}", position.offset));
   return {};
+}
+
+// The next leader of a cluster must refuse a primary without an identity too, although that may
+// have keys by then. It learns of the refusal from the ID in the position.
+Error PrimaryLink::Refuse(const LinkParts& parts, const std::string& stream_id,
+                          std::string_view objection) {
+  guard_.NoteStopped(parts.job.primary.value_or(commands::Endpoint{}));
+  const bool is_node = core_.role() != nullptr;
+  PrimaryPosition position = parts.writer.position();
+  if (is_node && DataSetOf(stream_id).empty() && !position.incomplete &&
+      control_.BeginChanges(parts.job)) {
+    position.id =
+        NewStreamId(core_.random(), NewDataSet(DataSetOrigin::kStoppedLink, core_.random()));
+    static_cast<void>(parts.writer.Record(
+        position, [&parts](std::string_view reason) { return KeepWaiting(parts, reason); }));
+  }
+  const std::string_view advice =
+      is_node ? "To keep that data, use REPLICAOF NO ONE"
+              : "To keep that data, use REPLICAOF NO ONE and make the primary follow this server. "
+                "If Sentinel watches them, stop the primary instead";
+  Error error{ErrorCode::kDenied,
+              fmt::format("{}, so this replica keeps its data. {}. To give that data up, repeat "
+                          "REPLICAOF with the primary's address",
+                          objection, advice)};
+  refusal_ = Refusal{.job = parts.job.number, .stream_id = stream_id, .error = error};
+  has_refused_ = true;
+  return error;
 }
 
 // A command that fails shows that the data differs from the primary's, which a full synchronization
@@ -190,7 +235,9 @@ Error PrimaryLink::Stream(const LinkParts& parts) {
           error.message + ". The data differs from the primary's, so it is copied again"};
 }
 
-// A failure that repeats itself is written to the server's log only once for each request.
+// A failure that repeats itself is written to the server's log only once for each request. Sentinel
+// promotes no replica whose link has been down for long, so that time begins again with each
+// refusal: the primary then has no newer data of this data set.
 void PrimaryLink::ReportEnd(const LinkControl::Job& job, const Error& error) {
   const bool current = control_.IsCurrent(job);
   const int64_t now_ms = core_.clock().MonotonicMs();
@@ -201,10 +248,12 @@ void PrimaryLink::ReportEnd(const LinkControl::Job& job, const Error& error) {
         fmt::format("Replication: {} bytes of the primary's stream are discarded, because {}",
                     last.received_offset - last.applied_offset, last.error));
   }
+  const bool refused = std::exchange(has_refused_, false) && current;
+  control_.SetRefused(job, refused);
   control_.UpdateFigures([&](commands::LinkFigures& figures) {
     const bool was_up = current && figures.state == commands::LinkState::kStreaming;
     figures = {.last_input_ms = figures.last_input_ms,
-               .down_since_ms = was_up ? now_ms : figures.down_since_ms,
+               .down_since_ms = was_up || refused ? now_ms : figures.down_since_ms,
                .error = current ? error.message : "",
                .input_bytes = figures.input_bytes};
   });
@@ -224,7 +273,8 @@ void PrimaryLink::ReportEnd(const LinkControl::Job& job, const Error& error) {
              std::exchange(reported_error_, report) != report) {
     core_.Report(
         LogLevel::kWarning,
-        fmt::format("Replication from {} is down and will be retried: {}", primary, error.message));
+        fmt::format("Replication from {} {}: {}", primary,
+                    refused ? "has stopped" : "is down and will be retried", error.message));
   }
 }
 

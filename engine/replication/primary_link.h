@@ -6,7 +6,9 @@
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <thread>
 
 #include "aof/read/log_reader.h"
@@ -18,6 +20,7 @@
 namespace holdfast {
 
 class Core;
+class DataSetGuard;
 class Execution;
 class Failover;
 class PrimaryWriter;
@@ -33,7 +36,7 @@ class PrimaryLink {
   };
 
   PrimaryLink(Execution& execution, StorePersistence& persistence, LinkControl& control,
-              Failover& failover, Callbacks callbacks);
+              DataSetGuard& guard, Failover& failover, Callbacks callbacks);
 
   // Starts the thread, unless it is running or has been stopped. The store has loaded its data.
   void Start() HF_EXCLUDES(mutex_);
@@ -41,12 +44,20 @@ class PrimaryLink {
   InterruptedSync& interrupted_sync() { return interrupted_sync_; }
 
  private:
+  // The store has kept its data instead of taking that of this stream.
+  struct Refusal {
+    uint64_t job = 0;
+    std::string stream_id;
+    Error error;
+  };
+
   void Loop();
   Status Settle(const LinkControl::Job& job, PrimaryWriter& writer);
   Error Follow(const LinkControl::Job& job, PrimaryWriter& writer);
   Status EndOwnStream(const LinkControl::Job& job, PrimaryWriter& writer);
   Result<SyncOffer> Connect(const LinkParts& parts);
-  Status Synchronize(const LinkParts& parts, SyncOffer offer);
+  Status Synchronize(const LinkParts& parts, const SyncOffer& offer);
+  Error Refuse(const LinkParts& parts, const std::string& stream_id, std::string_view objection);
   Error Stream(const LinkParts& parts);
   void ReportEnd(const LinkControl::Job& job, const Error& error);
 
@@ -54,6 +65,7 @@ class PrimaryLink {
   Core& core_;
   StorePersistence& persistence_;
   LinkControl& control_;
+  DataSetGuard& guard_;
   Failover& failover_;
   const Callbacks callbacks_;
   InterruptedSync interrupted_sync_{core_, persistence_, control_};
@@ -64,6 +76,8 @@ class PrimaryLink {
   uint64_t full_sync_job_ = 0;  // The store has been synchronized for this job.
   bool data_differs_ = false;   // A command of the primary has failed since the last full sync.
   std::chrono::milliseconds repair_delay_{0};
+  std::optional<Refusal> refusal_;
+  bool has_refused_ = false;  // The current attempt has ended with that refusal.
   std::string reported_error_;
 };
 

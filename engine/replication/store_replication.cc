@@ -16,17 +16,19 @@ namespace holdfast {
 
 StoreReplication::StoreReplication(Execution& execution, StorePersistence& persistence,
                                    Callbacks callbacks)
-    : core_(execution.core()),
+    : execution_(execution),
+      core_(execution.core()),
       persistence_(persistence),
       callbacks_(std::move(callbacks)),
-      history_(core_),
+      guard_(execution, persistence),
+      history_(core_, guard_),
       replicas_(core_, persistence, history_),
       failover_(core_, replicas_),
       control_(core_.position(), core_.role() != nullptr),
-      link_(execution, persistence, control_, failover_,
+      link_(execution, persistence, control_, guard_, failover_,
             {.changed = [this] { OnRoleChange(); }, .make_screen = callbacks_.make_screen}) {
   core_.feed().set_deliver([this] { replicas_.Deliver(); });
-  if (core_.role() == nullptr) control_.Request(ConfiguredPrimary());
+  if (core_.role() == nullptr) control_.Configure(ConfiguredPrimary());
 }
 
 std::optional<commands::Endpoint> StoreReplication::ConfiguredPrimary() const {
@@ -67,6 +69,8 @@ void StoreReplication::PrepareStream(bool has_primary) {
     if (entry->renamed() && !is_control) core_.feed().AddName(entry->spec->name, entry->name);
   }
   history_.Open(has_primary, /*has_files=*/persistence_.directory().catalog() != nullptr);
+  if (guard_.began_as_copy()) control_.NoteSynchronized();
+  if (control_.IsUnsynchronized()) control_.NoteEmpty(!PresenceIn(execution_).any());
 }
 
 void StoreReplication::Start() {
@@ -129,7 +133,8 @@ void StoreReplication::UpdateVerdict() {
     verdict.Set(WriteVerdict::kLacksPrimary, standalone && refuses_as_replica &&
                                                  link.state != commands::LinkState::kStreaming &&
                                                  !config.Bool("replica-serve-stale-data"));
-    verdict.Set(WriteVerdict::kIncomplete, link.incomplete || loads_for_promotion);
+    verdict.Set(WriteVerdict::kIncomplete,
+                link.incomplete || loads_for_promotion || control_.AwaitsFirstSync());
     if (std::exchange(is_replica_, is_replica) == is_replica) return;
   }
   if (is_replica) return callbacks_.became_replica();
@@ -142,6 +147,12 @@ bool StoreReplication::Follow(const std::optional<commands::Endpoint>& primary) 
     core_.Report(LogLevel::kNotice, fmt::format("Replication: the primary is {}", primary->Text()));
   OnRoleChange();
   return true;
+}
+
+void StoreReplication::CheckForData(keyspace::LockedShards& locks) {
+  if (!control_.IsUnsynchronized()) return;
+  control_.NoteEmpty(!PresenceIn(execution_, locks).any());
+  UpdateVerdict();
 }
 
 // A client that has been told OK must find the store writable, so the verdict has to be current

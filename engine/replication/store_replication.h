@@ -2,6 +2,7 @@
 // their state which commands the store refuses.
 //
 //   LinkControl, PrimaryLink   the link to a primary
+//   DataSetGuard               which data may replace the store's own
 //   ReplicaSet                 the replicas that follow this store
 //   StreamHistory              the stream's ID and offset across restarts
 //   Failover                   the FAILOVER command
@@ -19,6 +20,7 @@
 #include "aof/read/log_reader.h"
 #include "engine/commands/replication.h"
 #include "engine/config/config.h"
+#include "engine/replication/data_set_guard.h"
 #include "engine/replication/failover.h"
 #include "engine/replication/link_cache.h"
 #include "engine/replication/link_control.h"
@@ -53,6 +55,8 @@ class StoreReplication final : public commands::Replication {
   commands::ReplicationFigures Figures() const override;
   void ResetCounters() override;
   bool Follow(const std::optional<commands::Endpoint>& primary) override;
+  void CheckForData(keyspace::LockedShards& locks) override;
+  bool AwaitsFirstSync() const override { return control_.AwaitsFirstSync(); }
   std::optional<uint64_t> Settled() const override;
   Status Serve(commands::Session& session,
                const std::optional<commands::ResumeRequest>& resume) override;
@@ -80,9 +84,11 @@ class StoreReplication final : public commands::Replication {
   void OnRoleChange();
   void UpdateVerdict() HF_EXCLUDES(mutex_);
 
+  Execution& execution_;
   Core& core_;
   StorePersistence& persistence_;
   const Callbacks callbacks_;
+  DataSetGuard guard_;
   StreamHistory history_;
   ReplicaSet replicas_;
   Failover failover_;

@@ -11,6 +11,7 @@
 #include "engine/core/core.h"
 #include "engine/core/primary_position.h"
 #include "engine/keyspace/locked_shards.h"
+#include "engine/replication/data_set_guard.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -25,8 +26,10 @@ void StreamHistory::Open(bool has_primary, bool has_files) {
   const uint64_t bound = has_files ? file_.Open() : 0;
   feed.SkipTo(std::max(bound, position.offset));
   core_.position().set_own_position([&feed] { return feed.OwnPosition(); });
+  const bool has_whole_stream = !position.id.empty() && position.offset >= bound;
+  guard_.Open(has_primary, has_whole_stream);
   if (has_primary || position.incomplete) return feed.Follow(position);
-  if (position.id.empty() || position.offset < bound) return;
+  if (!has_whole_stream) return;
   feed.Follow(position);
   feed.Promote();
   core_.Report(LogLevel::kNotice,
@@ -36,6 +39,7 @@ void StreamHistory::Open(bool has_primary, bool has_files) {
 }
 
 void StreamHistory::ProtectOffset() {
+  guard_.Update();
   if (const commands::BacklogFigures stream = core_.feed().Figures(); stream.active)
     file_.KeepAheadOf(stream.offset);
 }

@@ -10,20 +10,23 @@
 namespace holdfast {
 
 class Core;
+class DataSetGuard;
 
 class StreamHistory {
  public:
-  explicit StreamHistory(Core& core) : core_(core), file_(core) {}
+  StreamHistory(Core& core, DataSetGuard& guard) : core_(core), guard_(guard), file_(core) {}
 
   // The data has been loaded, and nothing has changed it yet.
   void Open(bool has_primary, bool has_files);
-  // Makes sure that a crash cannot set the offset back. It may wait for the disk.
+  // Makes sure that a crash cannot set the offset back or lose the identity of the data set. It may
+  // wait for the disk.
   void ProtectOffset();
   // Nothing changes the data any more, and the log is still open.
   void Close();
 
  private:
   Core& core_;
+  DataSetGuard& guard_;
   OffsetFile file_;
   bool open_ = false;
 };

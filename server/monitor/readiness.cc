@@ -13,6 +13,9 @@
 namespace holdfast::monitor {
 namespace {
 
+constexpr std::string_view kLacksPrimaryData =
+    "The replica has not received its primary's data yet.";
+
 std::string_view WhyNodeIsNotReady(const commands::ClusterView& view) {
   if (!view.problem.empty()) return "The node cannot take part in its cluster.";
   if (view.leader_id == 0) return "The node knows no leader.";
@@ -36,13 +39,12 @@ std::string_view WhyDataIsNotCurrent(Store& store) {
   if (!link.primary) return {};
   const bool runs_link = services.cluster == nullptr || services.cluster->Leader().is_self;
   if (runs_link && link.state == commands::LinkState::kStopped)
-    return "Replication has stopped, and does not resume by itself.";
+    return "Replication has stopped, and master_link_error says why.";
   if (link.state == commands::LinkState::kStreaming)
     return link.error.empty() ? "" : "The replica cannot apply its primary's changes.";
   // In a writable cluster, a client's write makes the followers forget the position in the stream.
   const bool knows_position = runs_link || store.config().Bool("replica-read-only");
-  if (link.id.empty() && knows_position)
-    return "The replica has not received its primary's data yet.";
+  if (link.id.empty() && knows_position) return kLacksPrimaryData;
   return {};
 }
 
@@ -80,8 +82,11 @@ bool IsScriptBusy(Store& store) {
 
 std::string_view WhyNotReady(Store& store) {
   if (store.core().loading()) return "The server is loading its data.";
-  if (store.core().write_verdict().IsIncomplete())
-    return "The server is loading its primary's data.";
+  if (store.core().write_verdict().IsIncomplete()) {
+    return store.services().replication->AwaitsFirstSync()
+               ? kLacksPrimaryData
+               : "The server is loading its primary's data.";
+  }
   const commands::ClusterNode* node = store.services().cluster;
   std::string_view reason = node != nullptr ? WhyNodeIsNotReady(node->View()) : "";
   if (reason.empty()) reason = WhyGroupIsClosed(store);

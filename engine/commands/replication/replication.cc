@@ -94,10 +94,11 @@ void ReplicaOf(CommandContext& ctx) {
     if (!IsHostName(ctx.args[1])) return ctx.reply.Error("ERR Invalid master host");
     primary = Endpoint{std::string(ctx.args[1]), static_cast<uint16_t>(*port)};
   }
-  const Replication& replication = *ctx.services.replication;
+  Replication& replication = *ctx.services.replication;
   if (attempt.is_first()) {
     const Result<bool> changed = RequestPrimary(ctx, primary);
     if (!changed) return ctx.reply.Error(changed.error().message);
+    if (primary) replication.CheckForData(ctx.locks);
     if (!*changed && primary && replication.Settled())
       return ctx.reply.SimpleString("OK Already connected to specified master");
   }

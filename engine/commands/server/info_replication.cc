@@ -96,7 +96,8 @@ constexpr InfoFieldSpec kSynchronization[] = {
 constexpr InfoFieldSpec kReplicaSettings[] = {
     {"slave_priority", kPlainNumber,
      [](View v) {
-       return LinkOf(v).incomplete ? 0 : v.services->config->Integer("replica-priority");
+       const bool lacks_data = LinkOf(v).incomplete || v.services->replication->AwaitsFirstSync();
+       return lacks_data ? 0 : v.services->config->Integer("replica-priority");
      }},
     {"slave_read_only", kFlagGauge,
      [](View v) { return v.services->config->Bool("replica-read-only"); }},

@@ -72,7 +72,7 @@ if(HOLDFAST_CLUSTER)
   add_suite(cluster/nemesis cluster/nemesis_test.py)
   add_suite("cluster/nemesis stale" cluster/nemesis_test.py --consistency stale)
   mark_long(cluster/bootstrap cluster/clients cluster/feature cluster/health "cluster/nemesis stale"
-            cluster/operation cluster/repair cluster/shard_swarm)
+            cluster/last_copy cluster/operation cluster/repair cluster/shard_swarm)
 endif()
 add_suite("crash/kill9 tiered" crash/kill9_test.py --tiered)
 add_suite("compat/differential tiered" compat/differential_test.py --spill-percent 40
@@ -90,7 +90,7 @@ mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob compat
           compat/paging compat/procedures compat/rdb_export compat/rdb_import compat/replica_of
           compat/script_libraries compat/streams compat/stress_tool compat/suite_rules
           compat/user_files crash/admission crash/disk_bound
-          crash/large_volume crash/row_eviction crash/scripts)
+          crash/large_volume crash/last_copy crash/row_eviction crash/scripts)
 
 # In a fresh clone ctest knows no durations, and a long suite that starts last would run alone.
 set_cost(100 compat/harnesses crash/full_disk crash/swarm libraries "compat/differential tiered long")

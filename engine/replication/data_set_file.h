@@ -27,6 +27,7 @@ class DataSetFile {
 
   // Returns nothing if the file is missing, is damaged, or belongs to other data.
   std::optional<DataSetRecord> Read();
+  bool has_record() const { return stored_ != DataSetRecord{}; }
   // Does nothing if the file has this record already, or if a write has just failed.
   void Write(const DataSetRecord& record);
 

@@ -63,9 +63,11 @@ void DataSetGuard::Update() {
   if (core_.role() != nullptr) {
     const PrimaryPosition position = core_.position().Get().position;
     if (!position.primary || !position.id.empty()) feed.set_data_set(DataSetOf(position.id));
-  } else if ((!primary_.empty() || feed.Figures().active) && persistence_.sync_file().IsWanted()) {
-    file_.Write({.data_set = feed.data_set(), .primary = primary_, .stopped = stopped_});
+    return;
   }
+  const bool replicates = file_.has_record() || !primary_.empty() || feed.Figures().active;
+  if (replicates && persistence_.sync_file().IsWanted())
+    file_.Write({.data_set = feed.data_set(), .primary = primary_, .stopped = stopped_});
 }
 
 // Incomplete data stands for the kept RDB file, which in a cluster may lie on another node.

@@ -48,7 +48,7 @@ bool LinkControl::IsOrdered() const {
 
 void LinkControl::NoteSynchronized() {
   const MutexLock lock(mutex_);
-  synchronized_ = true;
+  synchronized_ = job_.primary.has_value();
 }
 
 bool LinkControl::IsUnsynchronized() const {
@@ -164,7 +164,6 @@ void LinkControl::Establish(const Job& job) {
   const MutexLock lock(mutex_);
   if (job_.number != job.number) return;
   ordered_ = refused_ = false;
-  synchronized_ = true;
   figures_.state = commands::LinkState::kStreaming;
   figures_.received_offset = 0;
   figures_.down_since_ms.reset();

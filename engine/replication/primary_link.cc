@@ -162,6 +162,8 @@ Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
   if (const Status done = Synchronize(parts, *offer); !done) return done.error();
   reported_error_.clear();
   refusal_.reset();
+  control_.NoteSynchronized();
+  callbacks_.changed();  // A client that sees the link up must find the data.
   control_.Establish(job);
   callbacks_.changed();
   return Stream(parts);

@@ -133,8 +133,9 @@ void StoreReplication::UpdateVerdict() {
     verdict.Set(WriteVerdict::kLacksPrimary, standalone && refuses_as_replica &&
                                                  link.state != commands::LinkState::kStreaming &&
                                                  !config.Bool("replica-serve-stale-data"));
-    verdict.Set(WriteVerdict::kIncomplete,
-                link.incomplete || loads_for_promotion || control_.AwaitsFirstSync());
+    // A replica that hides stale data has Redis's refusal for having none.
+    const bool lacks_data = control_.AwaitsFirstSync() && !verdict.HidesData();
+    verdict.Set(WriteVerdict::kIncomplete, link.incomplete || loads_for_promotion || lacks_data);
     if (std::exchange(is_replica_, is_replica) == is_replica) return;
   }
   if (is_replica) return callbacks_.became_replica();

@@ -13,6 +13,7 @@ namespace holdfast {
 Status SyncLoad::Clear(const PrimaryPosition& incomplete, const PrimaryWriter::Waiting& waiting) {
   const DiskLimit::Suspension unlimited(persistence_.disk_guard().limit());
   HF_TRY_STATUS(writer_.Record(incomplete, waiting));
+  control_.NoteSynchronized();
   core_.feed().Reset("this store is being synchronized with its own primary");
   HF_TRY_STATUS(writer_.Clear(incomplete, waiting));
   persistence_.sync_file().NoteCleared();

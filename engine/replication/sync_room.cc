@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "engine/config/storage_rules.h"
 #include "engine/core/core.h"
 #include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/disk/disk_usage.h"
@@ -56,6 +57,9 @@ std::string FindLackOfVolume(const DiskUsage& usage, const IncomingData& data, b
 Status CheckRoomForLoad(Core& core, StorePersistence& persistence, File& file,
                         const IncomingData& data) {
   constexpr char kConsequence[] = "The full synchronization goes on";
+  // A store that persists nothing may hold all data in memory, and an empty file only frees space.
+  const bool persists = core.role() != nullptr || config::PersistsByItself(core.config());
+  if (!persists || data.command_bytes == 0) return {};
   DiskLimit& limit = persistence.disk_guard().limit();
   const bool has_tier = persistence.directory().has_tier();
   limit.meter().Measure();

@@ -3,14 +3,16 @@
 The servers may be Holdfast, Redis from version 6.2 on, or Valkey.
 """
 
+import os
 import random
+import shutil
 import threading
 
 from harness import references
 from harness.checks import PATIENCE_S, SHORT_PATIENCE_S, Failed, eventually, expect
 from harness.resp import ConnectionLost, ReplyError, parse
 from harness.server_clock import let_run
-from harness.server_process import REDIS_SERVER, ServerProcess
+from harness.server_process import REDIS_SERVER, ServerProcess, free_port
 
 DATABASES = (0, 3)
 FAR_FUTURE_MS = 4_000_000_000_000
@@ -33,6 +35,19 @@ def peers() -> list[str]:
 
 def peer(binary: str, *flags, **options) -> ServerProcess:
     return ServerProcess(binary, [*PEER_FLAGS, *flags], **options)
+
+
+class Primary(ServerProcess):
+    """A server that keeps its port when it restarts, so that its replicas reconnect."""
+
+    def launch(self):
+        self.port = self.port or free_port()
+        self._spawn()
+
+    def lose_files(self):
+        self.kill()
+        shutil.rmtree(self.folder)
+        os.mkdir(self.folder)
 
 
 def run(server, *command):

@@ -3,8 +3,9 @@
 
 An odd seed runs a primary with two replicas under three real Sentinels, and an even seed runs a
 cluster of three nodes. The seed also decides the configuration and a few operations: restarts,
-kills, pauses, promotions, backups, restores, a full disk or a damaged table. After each operation,
-the data must have the writes that docs/durability.md promises, and all servers must agree.
+kills, pauses, promotions, backups, restores, a full disk, a damaged table or a lost volume. After
+each operation, the data must have the writes that docs/durability.md promises, and all servers must
+agree.
 
 Two clients write throughout, with pipelines, transactions and a counter that they protect with
 WATCH. Every promised write must appear exactly once, no refused write may appear, and the counter
@@ -29,6 +30,7 @@ need --repeat. The parts are in the folder operator_swarm:
   deployment                       the course of a seed, and the checks between its operations
   group, group_operations          the primary with its replicas, and what happens to them
   cluster, cluster_operations      the cluster, and what happens to it
+  lost_volumes, synchronization    a lost volume in a failover; the stages of a synchronization
   servers, sentinels               the processes
   load, ledger                     the clients; their writes, and the comparison with the data
   backups, earlier_times           make backups and point-in-time restores, and check them
@@ -63,6 +65,8 @@ OPERATIONS = {name: {operation.__name__ for operation in topology.OPERATIONS}
               for name, topology in TOPOLOGIES.items()}
 KINDS = {
     "lost": "the data lacks a write that must survive",
+    "emptied": "a server has given up its data after another has lost its volume",
+    "empty-candidate": "a server that has lost its volume offers itself in the place of the data",
     "backup": "a backup does not open, or lacks a write from before it began",
     "history": "damage to the history is missed, or a server writes to other data",
     "counter": "WATCH transactions have lost an update",
@@ -100,7 +104,7 @@ def names_from(known):
 def parse_options(arguments=None):
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-        epilog="kinds of findings:\n" + "\n".join("  %-16s%s" % pair for pair in KINDS.items()))
+        epilog="kinds of findings:\n" + "\n".join("  %-17s%s" % pair for pair in KINDS.items()))
     add_server_argument(parser)
     parser.add_argument("--seed", type=int, help="run this seed alone")
     parser.add_argument("--seeds", type=parse_seeds, help="N, A-B or A- (default: %s, or 1- with "
@@ -120,8 +124,11 @@ def parse_options(arguments=None):
     parser.add_argument("--verbose", action="store_true", help="print each step")
     options = parser.parse_args(arguments)
     options.server = server_under_test(options)
+    options.offered = set(options.only) or set().union(*OPERATIONS.values())
+    if is_redis(options.server):
+        options.offered.discard("lose_volume")  # Redis does not survive it.
     options.topologies = [name for name in TOPOLOGIES if options.topology in (name, None)
-                          and OPERATIONS[name] & set(options.only or OPERATIONS[name])
+                          and OPERATIONS[name] & options.offered
                           and not (name == "cluster" and is_redis(options.server))]
     if not options.topologies:
         parser.error("the server, --topology and --only exclude each other")
@@ -207,6 +214,9 @@ def summarize(counts, found, seconds):
     print("restores: " + ", ".join("%d %s" % (counts[name], name) for name in (
         "steps of the clock", "damaged histories", "replaced directories", "refused restores",
         "empty restores")))
+    print("lost volumes: " + ", ".join("%d %s" % (counts[name], name) for name in (
+        "copies emptied by REPLICAOF", "recoveries by the Sentinels", "recoveries by hand",
+        "nodes replaced by hand", "nodes that replaced themselves")))
     print("operations: " + ", ".join("%s %d" % (name, counts[name]) for name in sorted(
         set().union(*OPERATIONS.values())) if counts[name]))
     ignored = collections.defaultdict(list)

@@ -1,17 +1,20 @@
 """A cluster of three nodes."""
 
+import contextlib
 import itertools
 import shutil
 
-from harness.nodes import Cluster, is_error
+from harness.checks import wait_until
+from harness.nodes import BROKEN, Cluster, is_error
 from operator_swarm import cluster_operations
 from operator_swarm.deployment import FIXED, MEMORY, Deployment
-from operator_swarm.ledger import State
+from operator_swarm.ledger import State, numbers_in
 from operator_swarm.servers import Member
 from swarm.finding import Finding
 
 SIZE = 3
 LEADER_WAIT_MS, SHORT_LEADER_WAIT_MS = 5000, 300
+LONGEST_ELECTION_S = 5
 # A seed draws each of these once, for all nodes.
 SHARED = {
     "read-consistency": ("linearizable", "lease", "stale", "stale"),
@@ -30,6 +33,7 @@ class RaftCluster(Deployment):
         super().__init__(seed, options, folder)
         self.nodes = None
         self.shares_settings = seed % 4 >= 2
+        self.is_listed = False  # Whether the nodes have `cluster-initial-group`.
         self.password = 0  # At level 2, a user gets a new password before each operation.
 
     def start(self):
@@ -39,6 +43,7 @@ class RaftCluster(Deployment):
             parameters = {**EVERY_NODE, **shared, **self.rng.choice(MEMORY)}
             self.servers.append(self.adopt(Member(self.nodes, name, parameters, self.new_disk())))
         self.nodes.all_nodes = self.servers
+        self.is_listed = self.plans("lose_volume") and self.rng.random() < 0.6
         self.nodes.form(self.servers)
         if self.shares_settings:
             self.raise_level()
@@ -104,6 +109,49 @@ class RaftCluster(Deployment):
         self.wait("`cluster replace` succeeds", lambda: node.tool(
             "replace", node.id, self.leader().peer_address, check=False).returncode == 0)
         self.launch(node)
+
+    def await_candidate(self, nodes, term):
+        """The first of the nodes that stands for election or has won it. A transfer may fail, so
+        there need be none."""
+        def stands(node):
+            info = node.info()
+            return info.get("raft_role") in ("candidate", "leader") or info.get(
+                "raft_term", 0) > term
+        return wait_until(lambda: next(filter(stands, nodes), None), LONGEST_ELECTION_S,
+                          longest_pause_s=0.002)
+
+    def restart_empty(self, node):
+        """With `cluster-initial-group`, the node joins by itself. Otherwise it must refuse to
+        start, and name the command that replaces it."""
+        self.note("%s loses its volume" % self.describe(node))
+        node.wipe()
+        usual = node.flags
+        if self.is_listed:
+            node.flags = usual + ["--cluster-initial-group", "main", *(
+                "%s=%s" % (each.name, each.peer_address) for each in self.servers)]
+        self.launch(node)
+        node.flags = usual
+        if not self.is_listed and (node.wait_for_exit() == 0 or "replace" not in node.output()):
+            raise Finding("stuck", "the empty %s does not say what to do" % node)
+
+    def expect_survivors(self, victim):
+        """The empty node may answer a read only with the data. Each of the others must come to
+        have it in its own copy, once both are running."""
+        required = self.ledger.at_least(State.ACKNOWLEDGED)
+        with contextlib.suppress(*BROKEN):
+            contents = self.ledger.try_read(victim)
+            if not is_error(contents) and not required <= numbers_in(contents):
+                self.report(Finding("empty-candidate", "%s serves without the data" % victim))
+        for node in self.others(victim):
+            self.resume(node)
+            if not node.alive():
+                self.launch(node)
+        for node in self.others(victim):
+            def has_data():
+                contents = self.ledger.try_read(node, "stale")
+                return not is_error(contents) and required <= numbers_in(contents)
+            self.expect_soon("emptied", "%s has all acknowledged writes" % node, has_data)
+        self.await_writes()
 
     def await_replacement(self):
         self.settle()

@@ -129,6 +129,58 @@ def interrupt_replacement(cluster, rng):
     cluster.await_replacement()
 
 
+def lose_volume(cluster, rng):
+    """A node loses its volume at some step of a change of the leader, and starts again with its
+    configuration. The two others must keep every acknowledged write, and serve without it."""
+    old = cluster.primary
+    candidate, other = rng.sample(cluster.others(old), 2)
+    cause = rng.choice((cluster.kill, cluster.kill, cluster.pause, cluster.stop, None))
+    step = rng.choice(("unnoticed", "election", "elected", "snapshot", "afterwards"))
+    role = rng.choice(("old leader", "candidate", "candidate", "follower"))
+    cluster.note("the %s is going to lose its volume at the step '%s'" % (role, step))
+    cluster.spill_some(rng)
+    if step in ("unnoticed", "election") and cause and rng.random() < 0.5:
+        cluster.pause(other)  # Only the leader and the candidate have the next writes.
+        cluster.await_writes(steps=4)
+    term = old.info().get("raft_term", 0)
+    if cause:
+        cause(old)
+    else:
+        cluster.note("transfer the leadership to %s" % candidate)
+        candidate.ask("CLUSTER", "TRANSFER", candidate.id)
+    cluster.resume(other)
+    if step == "election":
+        candidate = cluster.await_candidate((candidate, other), term) or candidate
+    elif step != "unnoticed" and cluster.leader() is not old:
+        candidate = next((node for node in (candidate, other)
+                          if node.info().get("raft_role") == "leader"), candidate)
+    other, = cluster.others(old, candidate)
+    if step in ("snapshot", "afterwards"):
+        cluster.await_writes(steps=4)
+    if step == "snapshot":
+        make_old_leader_catch_up(cluster, rng, old)
+    victim = {"old leader": old, "candidate": candidate, "follower": other}[role]
+    cluster.restart_empty(victim)
+    cluster.expect_survivors(victim)
+    if not cluster.is_listed:
+        cluster.begin_replacement(victim)
+    cluster.counts["nodes that replaced themselves" if cluster.is_listed
+                   else "nodes replaced by hand"] += 1
+    cluster.await_replacement()
+
+
+def make_old_leader_catch_up(cluster, rng, old):
+    """It needs a snapshot if the others keep no older log."""
+    if old.alive():
+        cluster.kill(old)
+    cluster.write_filler(cluster.leader(), 2)
+    for node in cluster.others(old):
+        node.save()
+    cluster.launch(old)
+    old.wait_ready()
+    time.sleep(rng.choice((0, 0.01, 0.05, 0.1)))
+
+
 def fill_disk(cluster, rng):
     """One node's disk is full for a while, and the other two go on."""
     victim = cluster.choose_victim(rng)
@@ -164,4 +216,4 @@ def damage_table(cluster, rng):
 # An operation that is listed twice is drawn twice as often.
 ALL = (lose_node, lose_node, lose_majority, crash_all, restart_all_in_turn, transfer, back_up,
        back_up_a_lagging_node, restore, restore_backup_of_a_migration, interrupt_replacement,
-       restore_earlier_time, fill_disk, damage_table)
+       restore_earlier_time, fill_disk, damage_table, lose_volume)

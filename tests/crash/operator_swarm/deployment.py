@@ -68,7 +68,7 @@ class Deployment:
 
     def run(self):
         self.draw_plan()
-        if any(step.__name__ == "restore_earlier_time" for step, _ in self.plan):
+        if self.plans("restore_earlier_time"):
             self.clock = ShiftedClock(Path(self.folder))
         self.begin()
         self.load.start()
@@ -86,9 +86,12 @@ class Deployment:
     def draw_plan(self):
         """Each operation has a seed of its own, so that a race in one does not change the next."""
         offered = [operation for operation in self.OPERATIONS
-                   if operation.__name__ in (self.options.only or [operation.__name__])]
+                   if operation.__name__ in self.options.offered]
         self.plan = [(self.rng.choice(offered), self.rng.random())
                      for _ in range(self.options.operations or self.OPERATIONS_PER_SEED)]
+
+    def plans(self, name):
+        return any(operation.__name__ == name for operation, _ in self.plan)
 
     def begin(self):
         self.start()
@@ -115,7 +118,7 @@ class Deployment:
 
     def new_disk(self):
         """A small volume if the seed is going to fill one, and otherwise None."""
-        if not self.options.mounts or all(step.__name__ != "fill_disk" for step, _ in self.plan):
+        if not self.options.mounts or not self.plans("fill_disk"):
             return None
         self.volumes.append(Volume("tmpfs", VOLUME_MEGABYTES))
         return self.volumes[-1]

@@ -26,6 +26,8 @@ class Group(Deployment):
 
     def start(self):
         redis = self.rng.sample(range(3), self.rng.choice(self.REDIS_SERVERS))
+        if self.plans("lose_volume"):
+            redis = []  # A Redis replica copies an empty primary, and an empty one can be promoted.
         for number in range(3):
             binary = REDIS_SERVER if number in redis else self.options.server
             self.servers.append(self.adopt(Standalone(
@@ -42,6 +44,8 @@ class Group(Deployment):
                       "appendfsync": rng.choice(("always", "everysec", "no")),
                       "save": rng.choice(('""', "3600 1")) if self.logs else "3600 1",
                       "replica-serve-stale-data": rng.choice(("yes", "yes", "no"))}
+        if self.plans("lose_volume"):
+            parameters["replica-serve-stale-data"] = "yes"  # The check reads from stopped replicas.
         memory = rng.choice(MEMORY)
         if not is_redis(binary):
             parameters.update(memory)
@@ -61,9 +65,9 @@ class Group(Deployment):
         self.sentinels.monitor(primary)
 
     def find_server(self, rng):
-        return self._at(self.sentinels.address_for_client(rng)) or self.primary
+        return self.at_port(self.sentinels.address_for_client(rng)) or self.primary
 
-    def _at(self, port):
+    def at_port(self, port):
         return next((server for server in self.servers if server.port == port), None)
 
     def has_cold_tier(self, server):
@@ -81,7 +85,7 @@ class Group(Deployment):
         return self.wait("the Sentinels name a primary that both replicas follow", self._settled)
 
     def _settled(self):
-        primary = self._at(self.sentinels.agreed_port())
+        primary = self.at_port(self.sentinels.agreed_port())
         if primary and primary.replication().get("role") == "slave":
             # On a slow machine, one Sentinel can undo the promotion that another has just made.
             self.note("the Sentinels take the replica %s for the primary" % primary)
@@ -115,7 +119,7 @@ class Group(Deployment):
 
     def successor_of(self, old):
         """The server that all Sentinels have made the primary in the place of `old`, or None."""
-        new = self._at(self.sentinels.agreed_port())
+        new = self.at_port(self.sentinels.agreed_port())
         return new not in (old, None) and new.replication().get("role") == "master" and new
 
     def fail_over(self, old, at_most_s=None):
@@ -132,7 +136,7 @@ class Group(Deployment):
             view = self.sentinels.view(sentinel)
             if int(view["port"]) == old.port and "failover_in_progress" not in view["flags"]:
                 sentinel.ask("SENTINEL", "FAILOVER", view["name"])
-            return self._at(self.sentinels.agreed_port()) not in (old, None)
+            return self.at_port(self.sentinels.agreed_port()) not in (old, None)
 
         old, self.promise = self.primary, State.CONFIRMED
         self.note("SENTINEL FAILOVER on %s" % sentinel)

@@ -4,21 +4,21 @@ It may leave servers paused or down, because the checks that follow start them a
 acknowledged write must survive, unless the function lets the Sentinels promote a replica. Then the
 writes that WAIT has confirmed on both replicas must survive.
 
-The functions do nothing that loses confirmed writes with Redis too. In particular, a server that
-has lost data never returns as the primary, and cannot be promoted before it has synchronized.
+Except for `lose_volume`, the functions do nothing that loses confirmed writes with Redis too. In
+particular, a server that has lost data never returns as the primary, and cannot be promoted before
+it has synchronized.
 """
 
-import contextlib
 import time
 
-from harness.nodes import BROKEN, fields, is_error, wait_for
+from harness.nodes import wait_for
 from harness.server_clock import let_run
 from operator_swarm.earlier_times import restore_earlier_time
 from operator_swarm.ledger import State
+from operator_swarm.lost_volumes import lose_volume
+from operator_swarm.synchronization import SYNC_STAGES, catch_synchronization
 from swarm.finding import Finding
 
-SYNC_STAGES = ("transfer", "loading", "loading", "loading")
-LONGEST_WATCH_S = 20
 PROMOTION_CHANCE_S = 8
 
 
@@ -129,40 +129,6 @@ def failover_command(group, rng):
         server.retry("CONFIG", "REWRITE")
     group.watch(new)
     group.expect_no_full_sync(new, before, "FAILOVER")
-
-
-def catch_synchronization(group, replica, stage):
-    """Starts a full synchronization, and returns in the given stage unless it passes unseen.
-    Redis answers no client while it loads so little data, so it gets only one attempt."""
-    for _ in range(3 if replica.is_holdfast else 1):
-        group.force_full_sync(replica)
-        if await_stage(replica, stage):
-            group.note("%s is in the stage %s" % (replica, stage))
-            group.counts["interrupted synchronizations"] += 1
-            return
-
-
-def await_stage(replica, stage):
-    deadline = time.monotonic() + LONGEST_WATCH_S
-    # A Sentinel closes the clients of a server that it reconfigures.
-    with contextlib.suppress(*BROKEN), replica.connect() as client:
-        while time.monotonic() < deadline:
-            link = fields(client.command("INFO", "replication"))
-            if link.get("master_link_status") == "up":
-                break
-            if link.get("master_sync_in_progress") if stage == "transfer" else is_loading(client):
-                return True
-            time.sleep(0.001)
-    return False
-
-
-def is_loading(client):
-    """A load takes only milliseconds, so this asks often, and with a cheaper command than INFO."""
-    for _ in range(30):
-        if is_error(client.command("PING"), "LOADING"):
-            return True
-        time.sleep(0.001)
-    return False
 
 
 def interrupt_synchronization(group, rng):
@@ -278,4 +244,4 @@ ALL = (restart, crash, lose_primary, lose_primary, stop_primary_with_lagging_rep
        restart_primary_while_a_replica_is_away, sentinel_failover, failover_command,
        interrupt_synchronization, interrupt_synchronization,
        promote_after_interrupted_synchronization, promote_after_interrupted_synchronization,
-       back_up, restore, restore_earlier_time, fill_disk, damage_table)
+       back_up, restore, restore_earlier_time, fill_disk, damage_table, lose_volume)

@@ -72,8 +72,9 @@ class Sentinels:
             ports.add(int(view["port"]))
         return ports.pop() if len(ports) == 1 else None
 
-    def await_failover(self, probe, automatic=True, at_most_s=None):
+    def await_failover(self, probe, automatic=True, at_most_s=None, goes_on=False):
         """Lets the Sentinels fail over until `probe` is true, and returns whether it became so.
+        With `goes_on`, they may continue afterwards.
 
         Sentinel promotes no replica that seems down, or whose link has been down for ten times
         `down-after-milliseconds`. With fixed short timers, a slow machine could thus prevent every
@@ -94,5 +95,6 @@ class Sentinels:
             result = self.deployment.within(at_most_s, done)
         else:
             result = self.deployment.wait("the Sentinels complete a failover", done)
-        self.set_timers(NEVER_MS)
+        if not goes_on:
+            self.set_timers(NEVER_MS)
         return bool(result)

@@ -15,6 +15,7 @@ from operator_swarm.group import Group
 from operator_swarm.group_operations import confirm_one_write
 from operator_swarm.ledger import COUNTER, COUNTER_DATABASE, Kind, State
 from operator_swarm.load import state_after
+from operator_swarm.lost_volumes import Survivors
 from operator_swarm_test import parse_options
 from swarm.finding import Finding
 
@@ -28,6 +29,9 @@ class PlainGroup(Group):
     def __init__(self, options, folder):
         super().__init__(1, options, folder)
         self.logs = True
+
+    def plans(self, name):
+        return name == "lose_volume"  # This lets a replica without a link answer reads.
 
 
 class PlainCluster(RaftCluster):
@@ -137,6 +141,24 @@ def plant_wrong_replication(group):
     expect_finding("offset", group.expect_higher_offset, other, replica)
 
 
+def plant_emptied_replica(group):
+    """A REPLICAOF that the replica has carried out before the loss is no excuse."""
+    replica = group.others(group.primary)[0]
+    group.force_full_sync(replica)
+    group.verify()
+    survivors = Survivors(group)
+    expect("a healthy replica has the data", survivors.check(replica))
+    replica.must("CONFIG", "SET", "replica-read-only", "no")
+    replica.must("FLUSHALL")
+    expect_finding("emptied", survivors.check, replica)
+    group.sentinels.remove()  # They would repair the replica.
+    replica.must("REPLICAOF", replica.host, replica.take_port())  # Nothing listens on this port.
+    expect("a later REPLICAOF excuses the loss", not survivors.check(replica))
+    group.force_full_sync(replica)
+    group.watch(group.primary)
+    group.verify()
+
+
 def plant_wrong_service(group):
     primary = group.primary
     group.check_readiness()
@@ -159,6 +181,7 @@ def case_primary_with_replicas(server, folder):
     with running(PlainGroup, server, folder) as group:
         plant_wrong_data(group)
         plant_wrong_backup(group)
+        plant_emptied_replica(group)
         plant_wrong_replication(group)
         plant_wrong_service(group)
 
@@ -166,9 +189,13 @@ def case_primary_with_replicas(server, folder):
 def case_cluster(server, folder):
     with running(PlainCluster, server, folder) as cluster:
         cluster.expect_no_primary()
+        write = send(cluster, Kind.SET, State.ACKNOWLEDGED, lambda write: [])
+        expect_finding("empty-candidate", cluster.expect_no_empty_answer, cluster.primary)
+        expect_lasting(cluster, "emptied", cluster.expect_own_copy, cluster.primary)
+        write.state = State.UNCERTAIN
         cluster.expect_service(cluster.primary)
         source = cluster.backups.open(cluster.backups.make(cluster.primary).path)
-        cluster.on_leader("REPLICAOF", source.host, source.port)
+        cluster.follow(source)
         expect_finding("restore", cluster.expect_no_primary)
         expect_lasting(cluster, "damaged-leader", cluster.expect_service, cluster.primary)
 

@@ -20,6 +20,8 @@ permission to mount a tmpfs.
   operator_swarm_test.py --seeds 300 --jobs 6 --keep-going     seeds 1 to 300, with a summary
   operator_swarm_test.py --seed 17 --verbose                   one seed, step by step
   operator_swarm_test.py --seeds 20 --only damage_table        only this operation
+  operator_swarm_test.py --seeds 300 --jobs 6 --only lose_volume --operations 1
+                                                               one lost volume in each seed
   operator_swarm_test.py --seeds 20 --ignore counter,backup    go on after such findings
   operator_swarm_test.py --server /usr/bin/redis-server        check the test itself against Redis
 

@@ -59,6 +59,22 @@ class Backups:
             self.verify(path, self._newest[path].required, "the backup before the refused one")
         return None
 
+    def make_without_link(self, replica):
+        """A replica whose link is down makes a backup only with STALE."""
+        deployment = self.deployment
+        deployment.wait("the link of %s is down" % replica,
+                        lambda: replica.replication().get("master_link_status") == "down")
+        required = deployment.ledger.at_least(deployment.promise_of_backup(replica))
+        path = os.path.join(self.folder, "stale%d" % next(self._numbers))
+        reply = replica.ask("BACKUP", "TO", path)
+        if not is_error(reply) or "STALE" not in reply:
+            deployment.report(Finding("backup", "%s has no link, but answers BACKUP TO with %s"
+                                      % (replica, reply)))
+        deployment.note("BACKUP TO with STALE on %s" % replica)
+        replica.insist("BACKUP", "TO", path, "STALE")
+        deployment.counts["backups"] += 1
+        self.verify(path, required, "the stale backup from %s" % replica)
+
     def open(self, path):
         """Starts a server with the data of a backup. The caller closes it."""
         deployment = self.deployment

@@ -44,14 +44,16 @@ class RaftCluster(Deployment):
             self.servers.append(self.adopt(Member(self.nodes, name, parameters, self.new_disk())))
         self.nodes.all_nodes = self.servers
         self.is_listed = self.plans("lose_volume") and self.rng.random() < 0.6
-        self.nodes.form(self.servers)
-        if self.shares_settings:
-            self.raise_level()
+        # The settings of a node that spills suit every memory limit.
+        source = max(self.servers, key=lambda node: node.parameters["eviction-action"] == "spill")
+        self.nodes.level = 2 if self.shares_settings and self.rng.random() < 0.7 else 1
+        self.nodes.form([source, *self.others(source)])
+        if self.shares_settings and source.info()["cluster_level"] == 1:
+            self.raise_level(source)
         self.primary = self.leader()
 
-    def raise_level(self):
-        """The settings of a node that spills suit every memory limit."""
-        source = max(self.servers, key=lambda node: node.parameters["eviction-action"] == "spill")
+    def raise_level(self, source):
+        self.nodes.level = 2
         self.note("upgrade the cluster with the settings of %s" % source)
         self.wait("`cluster upgrade` succeeds",
                   lambda: source.tool("upgrade", "--from", source.id, check=False).returncode == 0)
@@ -102,6 +104,11 @@ class RaftCluster(Deployment):
         self.note("%s on the leader" % " ".join(map(str, command)))
         self.wait("the leader accepts %s" % command[0], lambda: self.leader().ask(*command) == "OK")
 
+    def follow(self, primary):
+        """A cluster that has keys refuses REPLICAOF."""
+        self.on_leader("FLUSHALL")
+        self.on_leader("REPLICAOF", primary.host, primary.port)
+
     def begin_replacement(self, node):
         """Empties a node's directory and lets it join in the place of its former self."""
         self.note("replace %s" % node)
@@ -134,24 +141,21 @@ class RaftCluster(Deployment):
         if not self.is_listed and (node.wait_for_exit() == 0 or "replace" not in node.output()):
             raise Finding("stuck", "the empty %s does not say what to do" % node)
 
-    def expect_survivors(self, victim):
-        """The empty node may answer a read only with the data. Each of the others must come to
-        have it in its own copy, once both are running."""
+    def expect_no_empty_answer(self, node):
+        """A node that has lost its volume may answer a read only with the data."""
         required = self.ledger.at_least(State.ACKNOWLEDGED)
         with contextlib.suppress(*BROKEN):
-            contents = self.ledger.try_read(victim)
+            contents = self.ledger.try_read(node)
             if not is_error(contents) and not required <= numbers_in(contents):
-                self.report(Finding("empty-candidate", "%s serves without the data" % victim))
-        for node in self.others(victim):
-            self.resume(node)
-            if not node.alive():
-                self.launch(node)
-        for node in self.others(victim):
-            def has_data():
-                contents = self.ledger.try_read(node, "stale")
-                return not is_error(contents) and required <= numbers_in(contents)
-            self.expect_soon("emptied", "%s has all acknowledged writes" % node, has_data)
-        self.await_writes()
+                self.report(Finding("empty-candidate", "%s serves without the data" % node))
+
+    def expect_own_copy(self, node):
+        required = self.ledger.at_least(State.ACKNOWLEDGED)
+
+        def has_data():
+            contents = self.ledger.try_read(node, "stale")
+            return not is_error(contents) and required <= numbers_in(contents)
+        self.expect_soon("emptied", "%s has all acknowledged writes" % node, has_data)
 
     def await_replacement(self):
         self.settle()

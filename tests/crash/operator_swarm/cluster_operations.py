@@ -99,7 +99,7 @@ def restore_backup_of_a_migration(cluster, rng):
     with cluster.load.held():
         source = cluster.backups.open(cluster.backups.make(cluster.primary).path)
         source.retry("SET", "migrated", source.name)
-        cluster.on_leader("REPLICAOF", source.host, source.port)
+        cluster.follow(source)
         cluster.wait("the cluster has the data of %s" % source,
                      lambda: cluster.leader().ask("GET", "migrated") == source.name.encode()
                      and cluster.leader().section("replication").get("master_link_status") == "up")
@@ -161,7 +161,14 @@ def lose_volume(cluster, rng):
         make_old_leader_catch_up(cluster, rng, old)
     victim = {"old leader": old, "candidate": candidate, "follower": other}[role]
     cluster.restart_empty(victim)
-    cluster.expect_survivors(victim)
+    cluster.expect_no_empty_answer(victim)
+    for node in cluster.others(victim):
+        cluster.resume(node)
+        if not node.alive():
+            cluster.launch(node)
+    for node in cluster.others(victim):
+        cluster.expect_own_copy(node)
+    cluster.await_writes()
     if not cluster.is_listed:
         cluster.begin_replacement(victim)
     cluster.counts["nodes that replaced themselves" if cluster.is_listed

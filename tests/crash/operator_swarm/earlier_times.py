@@ -55,6 +55,9 @@ def restore_earlier_time(deployment, rng):
             history_faults.step_clock(deployment, rng)
         if fault == "damage" or rng.random() < 0.4:
             deployment.backups.make(server)
+        if rng.random() < 0.4:
+            deployment.note("SAVE on %s" % server)
+            server.save()
         if rng.random() < 0.3:
             rng.choice((deployment.stop, deployment.kill))(server)
             deployment.verify()

@@ -54,10 +54,17 @@ class Group(Deployment):
         return parameters
 
     def attach_replicas(self):
-        """Starts the other servers as replicas of `primary`, and lets the Sentinels watch it."""
+        """Starts the other servers as replicas of `primary`, and lets the Sentinels watch it. A
+        replica that has another data set stops its link, and asks for a REPLICAOF."""
         for replica in self.others(self.primary):
             replica.configure(self.primary)
             self.launch(replica)
+        for replica in self.others(self.primary):
+            self.wait("%s follows %s or stops" % (replica, self.primary), lambda: (
+                replica.follows(self.primary) or replica.asks_for_replicaof()))
+            if replica.asks_for_replicaof():
+                self.note("REPLICAOF on %s, as its error advises" % replica)
+                replica.retry("REPLICAOF", self.primary.host, self.primary.port)
         self.watch(self.primary)
 
     def watch(self, primary):

@@ -174,6 +174,15 @@ def back_up(group, rng):
         group.await_writes()
 
 
+def back_up_without_primary(group, rng):
+    replica = choose_among(group, rng, lambda server: (
+        server is not group.primary and group.has_cold_tier(server)
+        and server.parameters["replica-serve-stale-data"] == "yes"))
+    if replica:
+        group.take_down(group.primary, rng)
+        group.backups.make_without_link(replica)
+
+
 def restore(group, rng):
     """Any server becomes the primary with the data of a backup. The others keep their newer data,
     which a full synchronization must replace."""
@@ -244,4 +253,5 @@ ALL = (restart, crash, lose_primary, lose_primary, stop_primary_with_lagging_rep
        restart_primary_while_a_replica_is_away, sentinel_failover, failover_command,
        interrupt_synchronization, interrupt_synchronization,
        promote_after_interrupted_synchronization, promote_after_interrupted_synchronization,
-       back_up, restore, restore_earlier_time, fill_disk, damage_table, lose_volume)
+       back_up, back_up_without_primary, restore, restore_earlier_time, fill_disk, damage_table,
+       lose_volume)

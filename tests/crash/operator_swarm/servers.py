@@ -152,6 +152,11 @@ class Standalone(Server):
     def replication(self):
         return self.section("replication")
 
+    def asks_for_replicaof(self):
+        link = self.replication()
+        return (link.get("master_link_state") == "stopped"
+                and "REPLICAOF" in link["master_link_error"])
+
     def follows(self, primary):
         """Whether this is a replica of `primary` whose link is up."""
         link = self.replication()

@@ -61,7 +61,7 @@ from operator_swarm.group import Group
 from swarm.finding import Finding
 from swarm.server import log_tail
 
-DEFAULT_SEEDS = "5-10"  # Between them, these have most of the operations that risk data.
+DEFAULT_SEEDS = "42-47"  # Between them, these have most of the operations that risk data.
 TOPOLOGIES = {"cluster": RaftCluster, "sentinel": Group}
 OPERATIONS = {name: {operation.__name__ for operation in topology.OPERATIONS}
               for name, topology in TOPOLOGIES.items()}

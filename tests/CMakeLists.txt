@@ -205,6 +205,7 @@ endif()
 add_subdirectory(released)
 include(suites.cmake)
 include(cluster/simulation.cmake)
+include(cluster/found_level_1.cmake)
 include(crash/swarm_host.cmake)
 
 # Compiles and runs the program that a page shows, which is its C++ block that begins with #include.

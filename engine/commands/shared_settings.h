@@ -33,6 +33,9 @@ class SharedSettings {
   // Names the settings of this node's configuration that are not in force. It is empty if the two
   // have been equal at some time since the node started.
   virtual std::string IgnoredSettings() const = 0;
+  // Names the password or the users that were changed in this node's configuration, and that the
+  // cluster has not taken over. Unlike the former, this outlasts a restart.
+  virtual std::string UnappliedUsers() const = 0;
 
   // ---- for the commands whose changes the leader logs. They do nothing for other commands.
   // Puts all users and shared parameters of a record in force, or none of them.

@@ -12,6 +12,7 @@
 #include "engine/commands/type_level.h"
 #include "engine/config/policy_substitutes.h"
 #include "engine/core/cluster_role.h"
+#include "engine/core/configured_users.h"
 #include "engine/core/core.h"
 #include "engine/core/live_settings.h"
 #include "holdfast/check.h"
@@ -53,6 +54,7 @@ Status SettingsKeeper::Start(std::string_view checkpoint) {
   if (!is_node) return {};
   level_.store(state_.mark.level);
   version_.store(state_.mark.version);
+  DemandOwnLogin();
   PutInForce(state_);
   ShowPassword();
   core_.role()->settings().NoteCommitted(state_.mark);
@@ -69,8 +71,14 @@ void SettingsKeeper::KeepForNewCluster(SettingsRecord record) {
 void SettingsKeeper::Inherit(const Heritage& heritage) {
   const auto script_lock = core_.keyspace().TakeSteps();
   if (heritage.configured != nullptr) configured_ = heritage.configured;
+  if (!HasSettings() && !heritage.fallback) return;
+  DemandOwnLogin();
   if (!HasSettings() && heritage.fallback) PutInForce(*heritage.fallback);
-  if (HasSettings() || heritage.fallback) ShowPassword();
+  ShowPassword();
+}
+
+void SettingsKeeper::SetSettledUsers(std::optional<SettingsRecord> users) {
+  configured_->settled = std::move(users);
 }
 
 SettingsKeeper::Heritage SettingsKeeper::ForNextStore() const {
@@ -125,6 +133,39 @@ std::string SettingsKeeper::IgnoredSettings() const {
   return NameDifferences(configured_->record, CaptureSettings(core_.users(), core_.config()));
 }
 
+std::string SettingsKeeper::UnappliedUsers() const {
+  if (configured_ == nullptr || !HasSettings() || configured_->is_settled.load()) return {};
+  return NameUnappliedUsers(configured_->record, configured_->settled, CaptureUsers(core_.users()));
+}
+
+// A leader's own change counts only when it is committed. At level 1, the files always apply.
+std::optional<SettingsRecord> SettingsKeeper::TakeSettledUsers() {
+  if (configured_->is_settled.load() || !IsCurrent() ||
+      unsettled_generation_ == core_.users().generation())
+    return std::nullopt;
+  const auto script_lock = core_.keyspace().TryTakeSteps();
+  if (!script_lock || version_.load() != core_.role()->settings().committed().version)
+    return std::nullopt;
+  unsettled_generation_ = core_.users().generation();
+  ReportUnappliedUsers();
+  if (!reported_unapplied_.empty()) return std::nullopt;
+  configured_->is_settled.store(true);
+  SettingsRecord users = configured_->record;
+  users.parameters.clear();
+  if (users == configured_->settled) return std::nullopt;
+  return users;
+}
+
+void SettingsKeeper::ReportUnappliedUsers() {
+  const std::string names = UnappliedUsers();
+  if (std::exchange(reported_unapplied_, names) == names || names.empty()) return;
+  core_.Report(LogLevel::kWarning,
+               fmt::format("The cluster has not taken over a change of this node's configuration: "
+                           "{}. 'holdfast-server cluster status' fails until you run "
+                           "'holdfast-server cluster apply' with this configuration.",
+                           names));
+}
+
 bool SettingsKeeper::Maintain() {
   const uint64_t generation = core_.users().generation();
   std::string summary = Summary();
@@ -170,6 +211,12 @@ void SettingsKeeper::ReportDifferences() {
     core_.Report(LogLevel::kWarning, "This node cannot use all shared settings: " + problem);
   }
   reported_problems_ = problems_;
+  const bool uses_own_login = core_.users().UsesOwnLogin();
+  if (!std::exchange(reported_own_login_, uses_own_login) && uses_own_login) {
+    core_.Report(LogLevel::kNotice,
+                 "The cluster's default user has no password, so this node demands the login of "
+                 "its own configuration.");
+  }
   const bool is_first = !std::exchange(configured_->compared, true);
   if (!is_first && !configured_->is_ignored.load()) return;
   const std::string names = NameDifferences(configured_->record, state_);
@@ -180,11 +227,6 @@ void SettingsKeeper::ReportDifferences() {
                            "in {}. The cluster's settings stay in force. To publish the "
                            "configuration, run 'holdfast-server cluster apply' with it.",
                            names));
-  if (configured_->password.empty() || core_.users().LoginNeeded()) return;
-  core_.Report(LogLevel::kWarning,
-               "requirepass has no effect, because the cluster's shared default user has no "
-               "password. Clients can connect without a password until you run 'CONFIG SET "
-               "requirepass' or 'holdfast-server cluster apply'.");
 }
 
 std::string SettingsKeeper::Record() const {
@@ -206,6 +248,7 @@ Status SettingsKeeper::Apply(std::string_view text) {
     Reconcile();
   } else {
     before_upgrade_ = CaptureSettings(core_.users(), core_.config());
+    DemandOwnLogin();
   }
   std::vector<acl::Users::UserRef> users_before;
   if (record.is_whole || record.ends_revoked_logins) users_before = core_.users().All();
@@ -249,9 +292,15 @@ void SettingsKeeper::Reconcile() {
   ShowPassword();
 }
 
+// This precedes the cluster's users, so that the node is not open even for a moment.
+void SettingsKeeper::DemandOwnLogin() {
+  core_.users().SetOwnLogin(DefaultLoginRules(configured_->record));
+}
+
 // Only a hash of `requirepass` is shared. The parameter shows the password if this node knows it.
 void SettingsKeeper::ShowPassword() {
-  const std::string rule = core_.users().default_password_rule();
+  const std::string rule = core_.users().UsesOwnLogin() ? RuleOfPassword(configured_->password)
+                                                        : core_.users().default_password_rule();
   if (RuleOfPassword(core_.config().Text("requirepass")) == rule) return;
   const bool is_configured = RuleOfPassword(configured_->password) == rule;
   const std::string words[] = {is_configured ? configured_->password : std::string()};
@@ -293,6 +342,7 @@ std::optional<SettingsRecord> SettingsKeeper::EndChange() {
   OpenChange change = *std::exchange(change_, std::nullopt);
   changing_thread_.store(0);
   if (change.level < commands::kSharedSettingsLevel) return std::nullopt;
+  if (!HasSettings()) DemandOwnLogin();
   const uint64_t generation = core_.users().generation();
   SettingsRecord record;
   if (change.replaces_all || !HasSettings()) {

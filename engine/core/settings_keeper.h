@@ -32,6 +32,10 @@ struct ConfiguredSettings {
   std::string password;
   bool compared = false;                // The node has warned if the cluster's settings differ.
   std::atomic<bool> is_ignored{false};  // They have differed ever since. Any thread may read it.
+  // These are the configured users as of the last time that the cluster lacked none of their
+  // changes. They are not set if the node's directory has no record of that.
+  std::optional<SettingsRecord> settled;
+  std::atomic<bool> is_settled{false};  // That has been so since this start.
 };
 
 class SettingsKeeper final : public commands::SharedSettings {
@@ -53,6 +57,8 @@ class SettingsKeeper final : public commands::SharedSettings {
     std::optional<SettingsRecord> fallback;
   };
   void Inherit(const Heritage& heritage);
+  // The first store of a node gets ConfiguredSettings::settled from the node's directory.
+  void SetSettledUsers(std::optional<SettingsRecord> users);
   // The store has no clients any more.
   Heritage ForNextStore() const;
   // From now on IsCurrent is false until the store has all that the cluster had acknowledged.
@@ -74,10 +80,14 @@ class SettingsKeeper final : public commands::SharedSettings {
   std::string CurrentRecord() const override;
   std::string ConfiguredRecord() const override;
   std::string IgnoredSettings() const override;
+  std::string UnappliedUsers() const override;
   // One thread of a node calls this several times a second. It undoes changes that have bypassed
   // the log, warns of differences, and publishes the summary. It returns true once after the level
   // has risen, because a snapshot should then be taken.
   bool Maintain();
+  // The same thread calls this after Maintain. If it returns users, the caller records them for the
+  // next start.
+  std::optional<SettingsRecord> TakeSettledUsers();
 
   // ---- under the script lock
   // Returns the record for a snapshot, or an empty text if there is nothing to keep.
@@ -107,11 +117,13 @@ class SettingsKeeper final : public commands::SharedSettings {
   void PutInForce(const SettingsRecord& record);
   void Advance(const SettingsRecord& change);
   void Reconcile();
+  void DemandOwnLogin();
   void ShowPassword();
   void CloseConnections(const SettingsRecord& record,
                         std::span<const acl::Users::UserRef> users_before);
   std::string Summary();
   void ReportDifferences();
+  void ReportUnappliedUsers();
 
   Core& core_;
   std::atomic<uint32_t> level_{commands::kFirstLevel};
@@ -134,6 +146,9 @@ class SettingsKeeper final : public commands::SharedSettings {
   std::string users_digest_;
   uint64_t digest_generation_ = 0;
   std::vector<std::string> reported_problems_;
+  std::string reported_unapplied_;
+  bool reported_own_login_ = false;
+  uint64_t unsettled_generation_ = 0;
 };
 
 }  // namespace holdfast

@@ -196,8 +196,6 @@ def run_beside_outdated_node(options, commands, folder):
     """The first node that the programs ask has restarted, and cannot learn the current users."""
     with Cluster(options.server, folder, flags=SENTINEL_FLAGS, cuttable=True, names=3) as cluster, \
             contextlib.ExitStack() as stack:
-        wait_for("the cluster is upgraded",
-                 lambda: cluster.leader().tool("upgrade", check=False).returncode == 0)
         outdated = cluster.followers()[0]
         cluster.expect_equal_digests()
         outdated.save()

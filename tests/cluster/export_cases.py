@@ -110,7 +110,8 @@ def case_cut_off_leader_exports_nothing(stage):
 
 
 def case_node_without_a_leader_keeps_the_good_backup(stage):
-    cluster = stage.own_cluster(flags=["--cluster-leader-wait-ms", 0])
+    """At level 2, the restarted node would refuse the requests for want of its users."""
+    cluster = stage.own_cluster(level=1, flags=["--cluster-leader-wait-ms", 0])
     usual, known, restarted = (os.path.join(stage.folder, name) for name in "abc")
     leader = cluster.leader()
     leader.retry("SET", "first", 1)

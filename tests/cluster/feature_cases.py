@@ -28,8 +28,8 @@ def reopen_store_of(cluster, leader):
 
 
 def case_modules_and_users_outlive_a_store(stage):
-    cluster = stage.own_cluster(cuttable=True, flags=["--enable-module-command", "yes",
-                                                      "--module-directory", MODULES, *STEADY])
+    cluster = stage.own_cluster(cuttable=True, level=1, flags=[
+        "--enable-module-command", "yes", "--module-directory", MODULES, *STEADY])
     leader = cluster.leader()
     leader.must("MODULE", "LOAD", SHOP)
     leader.must("ACL", "SETUSER", "clerk", "on", ">secret", "~*", "+shop.total", "+get")
@@ -106,7 +106,8 @@ def case_a_follower_above_its_disk_limit_comes_to_rest(stage):
     fill(cluster.leader(), 6, VALUE_SIZE)
     cluster.expect_equal_digests()
     follower = cluster.followers()[0]
-    follower.retry("CONFIG", "SET", "max-disk", "2mb", "max-disk-policy", "drop-coldest")
+    follower.retry("CONFIG", "SET", "max-disk-policy", "drop-coldest")
+    follower.retry("CONFIG", "SET", "max-disk", "2mb")
 
     def rests():
         before = follower.server_info("tiering")["compactions"]

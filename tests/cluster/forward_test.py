@@ -99,7 +99,22 @@ def case_transactions(_, leader, follower):
         same(replies(client, "MULTI", "INCR a", "EXEC", "GET a")[2:], [None, b"8"])
 
 
-def case_users(_, leader, follower):
+def case_users_of_level_1(cluster, *_):
+    with Cluster(cluster.binary, cluster.folder + "/level-1", 2, STEADY, level=1) as own:
+        check_users_of_each_node(own.leader(), *own.followers())
+
+
+def case_shared_users(_, leader, follower):
+    follower.must("ACL", "SETUSER", "ann", "on", ">secret", "+@all", "~a*")
+    with follower.connect() as client:
+        client.must("AUTH", "ann", "secret")
+        done, denied = replies(client, "SET a 1", "SET b 1")
+        same(done, "OK")
+        fails(denied, "NOPERM")
+    leader.must("ACL", "DELUSER", "ann")
+
+
+def check_users_of_each_node(leader, follower):
     follower.must("ACL", "SETUSER", "ann", "on", ">secret", "+@all", "~a*")
     with follower.connect() as client:
         client.must("AUTH", "ann", "secret")
@@ -111,8 +126,6 @@ def case_users(_, leader, follower):
         fails(replies(client, "MULTI", "INCR a", "EXEC")[-1],
               "EXECABORT Transaction discarded because of: NOPERM")
         same(replies(client, "RESET", "MGET a b"), ["RESET", [b"1", None]])
-    for node in (leader, follower):
-        node.must("ACL", "DELUSER", "ann")
 
 
 def case_blocking(_, leader, follower):

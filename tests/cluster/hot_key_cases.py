@@ -115,8 +115,13 @@ def case_hot_keys_survive_a_transfer(stage):
     for policy in POLICIES[:2]:
         without_election(cluster,
                          lambda policy=policy: expect_ranks_follow_a_hand_over(cluster, policy))
-    without_election(cluster, lambda: expect_ranks_of_an_older_leader_count(cluster))
     cluster.expect_equal_digests()
+
+
+def case_ranks_of_an_older_leader_count(stage):
+    cluster = stage.own_cluster(size=2, level=1,
+                                flags=["--maxmemory", "8mb", "--eviction-action", "drop"])
+    without_election(cluster, lambda: expect_ranks_of_an_older_leader_count(cluster))
 
 
 def case_followers_load_hot_keys(stage):

@@ -9,9 +9,11 @@ from harness.replication import (MixedLoad, catch_up, expect_equal, expect_key_o
                                  follow, info, peer, run, syncs)
 from harness.server_process import REDIS_SERVER
 
+REPLACEABLE = ["--cluster-allow-replicaof-with-data", "yes"]
+
 
 def case_cluster_follows_redis_across_leaders(stage):
-    cluster = stage.own_cluster(flags=STEADY)
+    cluster = stage.own_cluster(flags=STEADY + REPLACEABLE)
     primary = stage.enter(peer(REDIS_SERVER))
     leader = cluster.leader()
     leader.retry("SET", "from before", 1)
@@ -75,7 +77,7 @@ def kill_leader_during_load(cluster):
 
 
 def case_half_filled_cluster_can_be_given_up(stage):
-    cluster = stage.own_cluster()
+    cluster = stage.own_cluster(flags=REPLACEABLE)
     kill_leader_during_load(cluster)
     cluster.leader().retry("REPLICAOF", "127.0.0.1", stage.enter(peer(REDIS_SERVER)).port)
     wait_for("the cluster is empty", lambda: cluster.leader().command("DBSIZE") == 0)
@@ -84,7 +86,7 @@ def case_half_filled_cluster_can_be_given_up(stage):
 
 
 def case_leader_dies_while_it_fills_the_cluster(stage):
-    cluster = stage.own_cluster()
+    cluster = stage.own_cluster(flags=REPLACEABLE)
     holder = kill_leader_during_load(cluster)
     holder.start()
     cluster.transfer(holder)

@@ -190,16 +190,6 @@ def case_the_history_of_a_node_yields_to_space_and_age(stage):
         expect("no key is lost", node.retry("STRLEN", "large") == 1 << 20)
 
 
-def case_replicaof_names_the_time_that_restores_a_cluster(stage):
-    primary = stage.enter(peer(REDIS_SERVER))
-    node = stage.own_cluster(size=1).leader()
-    node.retry("MSET", "a", 1, "b", 2, "c", 3)
-    node.retry("REPLICAOF", "127.0.0.1", primary.port)
-    wait_for("the cluster is empty", lambda: node.command("DBSIZE") == 0)
-    moment = re.search(r"the cluster's 3 keys.* --at ([\d.]+)", node.log()).group(1)
-    expect("that time has the keys", run(restore(stage, node, moment), "DBSIZE") == 3)
-
-
 def case_check_accepts_a_busy_node_and_advises_for_a_damaged_one(stage):
     cluster = stage.own_cluster(size=1)
     node = cluster.leader()
@@ -236,7 +226,7 @@ def case_new_cluster_follows_no_primary(stage):
     run(primary, "FLUSHALL")
     served = syncs(primary)
     restored = cluster.new_node(folder=backup)
-    expect("the new cluster's level is named", "at level 1" in restored.tool("init").stdout)
+    restored.tool("init")
     expect("the recovery names the primary",
            "was a replica of 127.0.0.1" in old.tool("recover", "--force-single").stdout)
     for node in (restored, old):

@@ -143,7 +143,7 @@ def join_old_node(upgrade, cluster):
 
 
 def old_nodes_get_substitute_policies(upgrade):
-    with Cluster(upgrade.new, upgrade.folder, size=1, names=3) as cluster:
+    with Cluster(upgrade.new, upgrade.folder, size=1, names=3, level=1) as cluster:
         new, old = cluster.nodes[0], join_old_node(upgrade, cluster)
         raise_level(cluster)
         new.save()

@@ -74,7 +74,7 @@ def expect_differences_are_named(cluster, odd):
 
 
 def case_level_1_keeps_settings_local_until_the_upgrade(stage):
-    cluster = stage.own_cluster()
+    cluster = stage.own_cluster(level=1)
     first, second, odd = cluster.nodes
     odd.retry("CONFIG", "SET", "eviction-action", "drop", "maxmemory", "64mb")
     odd.retry("ACL", "SETUSER", "local", "on", ">secret", *ALL_RIGHTS)
@@ -153,7 +153,6 @@ def case_a_change_through_any_node_reaches_all(stage):
         node.acl_file = write_file(os.path.join(stage.folder, node.name + ".acl"), "")
         node.flags += ["--aclfile", node.acl_file]
     cluster.form(nodes)
-    upgrade(cluster)
     for node in nodes:
         without_election(cluster, lambda: change_users_through(cluster, node))
         node.retry("CONFIG", "SET", "lua-time-limit", node.port)
@@ -212,7 +211,7 @@ def restore_from(stage, backup):
 
 
 def case_shared_settings_survive_restarts_backups_and_recovery(stage):
-    cluster = upgrade(stage.own_cluster(flags=["--cluster-leader-wait-ms", "300"]))
+    cluster = stage.own_cluster(flags=["--cluster-leader-wait-ms", "300"])
     node = cluster.nodes[0]
     node.retry("ACL", "SETUSER", "deleted", "on", ">deleted", *ALL_RIGHTS)
     expect_login(cluster.nodes, "deleted", "deleted", works=True)
@@ -255,7 +254,7 @@ def expect_no_acknowledgement(client):
 
 
 def case_an_uncommitted_change_of_settings_vanishes(stage):
-    cluster = upgrade(stage.own_cluster(cuttable=True))
+    cluster = stage.own_cluster(cuttable=True)
 
     def change_while_cut_off():
         leader = cluster.leader()
@@ -273,7 +272,7 @@ def case_an_uncommitted_change_of_settings_vanishes(stage):
 
 
 def case_a_script_on_a_follower_does_not_hold_back_a_change(stage):
-    cluster = upgrade(stage.own_cluster(flags=["--busy-reply-threshold", "100"]))
+    cluster = stage.own_cluster(flags=["--busy-reply-threshold", "100"])
 
     def change_during_a_script():
         cluster.expect_equal_digests()
@@ -290,8 +289,8 @@ def case_a_script_on_a_follower_does_not_hold_back_a_change(stage):
 
 def case_a_leader_without_a_module_keeps_a_users_rules(stage):
     module = write_file(os.path.join(stage.folder, "own.lua"), MODULE)
-    cluster = upgrade(stage.own_cluster(
-        flags=["--enable-module-command", "yes", "--module-directory", stage.folder]))
+    cluster = stage.own_cluster(
+        flags=["--enable-module-command", "yes", "--module-directory", stage.folder])
     owner, other = cluster.nodes[:2]
     owner.retry("MODULE", "LOAD", module)
 
@@ -306,7 +305,7 @@ def case_a_leader_without_a_module_keeps_a_users_rules(stage):
 
 
 def case_apply_ends_a_lockout(stage):
-    cluster = upgrade(stage.own_cluster())
+    cluster = stage.own_cluster()
     follower = cluster.followers()[0]
     wait_for("the password is set",
              lambda: not is_error(follower.command("CONFIG", "SET", "requirepass", "forgotten"),
@@ -329,13 +328,3 @@ def case_apply_ends_a_lockout(stage):
     again = run_tool(stage.binary, "apply", conf, *follower.arguments(), check=False)
     expect("the changes are listed: " + again.stdout,
            again.returncode or "Changed: nothing" in again.stdout)
-
-
-def case_a_node_says_that_shared_users_leave_it_open(stage):
-    node, = upgrade(stage.own_cluster(size=1)).nodes
-    node.stop()
-    node.flags += ["--requirepass", "secret"]
-    node.start()
-    wait_for("the node warns", lambda: "requirepass has no effect" in node.log())
-    node.retry("CONFIG", "SET", "requirepass", "secret")
-    wait_for("the advice closes it", lambda: is_error(node.command("PING"), "NOAUTH"))

@@ -153,7 +153,6 @@ def case_data_without_a_map_is_refused(stage):
         expect_refusal(node)
         node.flags = []
         node.start().retry("SET", "key", node.name)
-        wait_for("the level rises", lambda: node.command("CLUSTER", "UPGRADE") == "OK")
         node.stop()
     expect_refusal(other)
 

@@ -85,7 +85,7 @@ def use_one_slot(client):
 
 def case_cross_slot_rehearsal(stage):
     node = stage.own_cluster(size=1).leader()
-    wait_for("the cluster is upgraded", lambda: node.command("CLUSTER", "UPGRADE") == "OK")
+    node.retry("DBSIZE")
     client, waiter, patient = (stage.enter(node.connect()) for _ in range(3))
     check_counting(node, client)
 

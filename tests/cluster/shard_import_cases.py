@@ -438,6 +438,7 @@ def case_import_of_backups(stage):
     cluster.tool("backup", parts)
     single = stage.sharded_cluster(sizes=())
     group = single.new_group("main")
+    group.level = 1
     group.init(group.new_node())
     expect_refusal(single, "cluster upgrade", "import", parts)
     single.tool("upgrade")

@@ -103,6 +103,7 @@ def rebalance_across_a_failover(cluster, target):
 def case_operator_grows_and_drains(stage):
     cluster = stage.sharded_cluster(sizes=(), flags=STEADY)
     root = cluster.new_group(name="main")
+    root.level = 1
     root.form([root.new_node() for _ in range(2)])
     write_keys(cluster)
     second = cluster.new_group()

@@ -170,8 +170,6 @@ def case_split_transactions(stage):
 def case_split_transactions_in_a_single_group(stage):
     cluster = stage.own_cluster(size=1, flags=PATIENT + OPTIONS + [
         "--cluster-cross-slot", "refuse"])
-    wait_for("the cluster is upgraded",
-             lambda: cluster.leader().tool("upgrade", check=False).returncode == 0)
     check_split_transactions(cluster.leader(), "a", "b")
 
 

@@ -139,7 +139,7 @@ def case_groups_share_settings_and_messages(stage):
 
 
 def case_a_replica_admits_no_group(stage):
-    node = stage.own_cluster(size=1).leader()
+    node = stage.own_cluster(size=1, level=1).leader()
     unused_port = stage.enter(reserve_port()).getsockname()[1]
 
     def add_group():

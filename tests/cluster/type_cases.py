@@ -15,7 +15,8 @@ def await_advice(node):
 
 
 def case_new_types_wait_for_the_upgrade(stage):
-    cluster = stage.own_cluster(size=1, flags=STEADY)
+    cluster = stage.own_cluster(size=1, level=1,
+                                flags=[*STEADY, "--cluster-allow-replicaof-with-data", "yes"])
     node, primary = cluster.leader(), stage.enter(ServerProcess(stage.binary))
     node.retry("SET", "kept", 1)
     create_keys(primary)
@@ -42,13 +43,12 @@ def case_new_types_wait_for_the_upgrade(stage):
     expect_keys(node, "after the upgrade")
 
 
-def case_init_on_new_types_founds_at_level_2(stage):
+def case_init_keeps_new_types(stage):
     cluster = stage.own_cluster(size=0, flags=STEADY)
     first = cluster.new_node()
     with ServerProcess(stage.binary, folder=first.folder) as standalone:
         create_keys(standalone)
-    said = first.tool("init").stdout
-    expect("init says why: " + said, "level 2" in said)
+    first.tool("init")
     cluster.nodes.append(first.start())
     cluster.leader().retry("SET", "k", 1)
     expect("the level is 2", first.info()["cluster_level"] == 2)

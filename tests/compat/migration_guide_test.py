@@ -121,7 +121,7 @@ class Move:
         self.addresses[:] = self.nodes
 
     def take_step(self, text, commands):
-        if ("For a standalone server only" if self.is_cluster else "In a cluster only") in text:
+        if self.is_cluster and "For a standalone server only" in text:
             return
         for node in self.nodes if "on every node" in text else [None]:
             for words in commands:

@@ -73,7 +73,7 @@ class Group(Cluster):
         self.name, self.binary, self.folder = name, parent.binary, parent.folder
         self.certificates, self.flags = parent.certificates, list(parent.flags)
         self.unused_names = ["%s%d" % (name, number) for number in range(1, 5)]
-        self.nodes, self.all_nodes, self.size, self.links = [], [], 0, None
+        self.nodes, self.all_nodes, self.size, self.links, self.level = [], [], 0, None, 2
 
 
 class ShardedCluster:

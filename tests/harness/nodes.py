@@ -20,7 +20,7 @@ import time
 from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.links import Links
 from harness.resp import Client, ConnectionLost, ReplyError, parse_info
-from harness.server_process import REPOSITORY, ServerProcess, reserve_port
+from harness.server_process import REPOSITORY, ServerProcess, built, reserve_port
 
 TESTS = os.path.join(REPOSITORY, "tests")
 # A case that relies on its leader uses these flags, so that a busy machine causes no election.
@@ -235,6 +235,15 @@ class Node(NamedServer):
         return run_tool(self.binary, verb, *operands, *self.arguments(), wrapper=self.wrapper,
                         check=check)
 
+    def init_at_level_1(self, *flags):
+        """Does what `cluster init` did in the releases up to 0.6.0."""
+        beside = os.path.join(os.path.dirname(self.binary), "..", "tests", "found_level_1")
+        program = beside if os.path.exists(beside) else built("tests", "found_level_1")
+        expect("found_level_1 is built by `tools/build test holdfast_programs`", program)
+        run = subprocess.run([program, *map(str, flags), *self.arguments()], check=False,
+                             capture_output=True, text=True, timeout=2 * PATIENCE_S)
+        expect("the cluster is founded: " + run.stderr, run.returncode == 0)
+
     def wait_ready(self):
         """Waits until the node answers, which does not mean that it knows a leader."""
         self.id = self.retry("CLUSTER", "MYID").decode()
@@ -255,11 +264,12 @@ class Cluster:
     """The nodes of one cluster, in `folder`. With `cuttable`, their links pass through `links`.
 
     Entering the `with` block starts `size` nodes. With a size of 0, the test calls `new_node`,
-    `init` and `join` itself. `nodes` lists the members.
+    `init` and `join` itself. `nodes` lists the members. With a `level` of 1, each node has its own
+    users and parameters.
     """
 
-    def __init__(self, binary, folder, size=3, flags=(), cuttable=False, names=8):
-        self.binary, self.folder, self.size = binary, folder, size
+    def __init__(self, binary, folder, size=3, flags=(), cuttable=False, names=8, level=2):
+        self.binary, self.folder, self.size, self.level = binary, folder, size, level
         self.flags = ["--io-threads", "2", "--enable-debug-command", "yes", *flags]
         self.certificates = os.path.join(folder, "certificates")
         self.unused_names = ["n%d" % number for number in range(1, names + 1)]
@@ -292,7 +302,10 @@ class Cluster:
         self.settle()
 
     def init(self, node):
-        node.tool("init")
+        if self.level == 1:
+            node.init_at_level_1()
+        else:
+            node.tool("init")
         self.nodes.append(node.start())
         self.leader()
         return node

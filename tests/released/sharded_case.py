@@ -65,7 +65,6 @@ def check_import(binary, files, wanted):
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder, \
             Cluster(binary, folder, size=1, flags=wanted["options"], names=1) as cluster:
         node = cluster.leader()
-        wait_for("the level rises", lambda: node.tool("upgrade", check=False).returncode == 0)
         node.retry("CONFIG", "SET", "cluster-cross-slot", "refuse")
         node.tool("import", files, *wanted["import"])
         node.tool("import", "--finish")

@@ -212,6 +212,15 @@ void ClusterStatus(CommandContext& ctx) {
   for (const SettingDifference& difference : view.differences)
     text += fmt::format("Warning: {}\n", difference.text);
   const SharedSettings* settings = ctx.services.settings;
+  if (const std::string names = settings != nullptr ? settings->UnappliedUsers() : "";
+      !names.empty()) {
+    text += fmt::format(
+        "Error:   the cluster has not taken over a change of this node's configuration: {}. To "
+        "publish all its users and shared parameters, run 'holdfast-server cluster apply' with it "
+        "(--dry-run lists the changes). To publish only a password, run CONFIG SET requirepass. If "
+        "the configuration is out of date instead, correct it and restart this node.\n",
+        names);
+  }
   if (const std::string names = settings != nullptr ? settings->IgnoredSettings() : "";
       !names.empty()) {
     text += fmt::format(

@@ -124,7 +124,8 @@ void Select(CommandContext& ctx) {
 void Auth(CommandContext& ctx) {
   if (ctx.args.size() > 3) return ctx.reply.Error(errors::kSyntax);
   const bool named = ctx.args.size() == 3;
-  if (!named && !ctx.services.users->Default()->needs_password()) {
+  if (!named && !ctx.services.users->Default()->needs_password() &&
+      !ctx.services.users->UsesOwnLogin()) {
     return ctx.reply.Error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");

@@ -21,8 +21,7 @@ constexpr std::string_view kOwnMemberText =
     "move the leadership, use CLUSTER TRANSFER.";
 constexpr std::string_view kWouldReplaceDataText =
     "ERR REPLICAOF would replace the data of this cluster, and cluster-allow-replicaof-with-data "
-    "is 'no'. Set it to 'yes' on the leader, or delete the data with FLUSHALL and FUNCTION FLUSH "
-    "after REPLICAOF NO ONE.";
+    "is 'no'. Set it to 'yes' on the leader, or delete the data with FLUSHALL and FUNCTION FLUSH.";
 
 // NO ONE and invalid arguments name no primary, and are left to the handler.
 std::vector<commands::Endpoint> NamedPrimaries(const commands::Session& session,
@@ -55,8 +54,8 @@ std::optional<Outcome> PrimaryGate::Hold(commands::Session& session, const Prepa
   Core& core = thread_.core;
   std::vector<commands::Endpoint> primaries = NamedPrimaries(session, command);
   // Naming the present primary again only restarts a link that has stopped.
-  if (const auto present = thread_.execution.services().replication->Figures().link.primary)
-    std::erase(primaries, *present);
+  const auto present = thread_.execution.services().replication->Figures().link.primary;
+  if (present) std::erase(primaries, *present);
   if (primaries.empty()) return std::nullopt;
   std::list<MemberProbe>& probes = probes_.Of(session.id, core.clock().MonotonicMs());
   if (probes.empty()) {
@@ -72,7 +71,8 @@ std::optional<Outcome> PrimaryGate::Hold(commands::Session& session, const Prepa
     }
     if (*is_member) return reject(kOwnMemberText);
   }
-  if (!core.config().Bool("cluster-allow-replicaof-with-data") && HasData())
+  // The data of a cluster that follows a primary is a copy, and a failover there names a new one.
+  if (!present && !core.config().Bool("cluster-allow-replicaof-with-data") && HasData())
     return reject(kWouldReplaceDataText);
   return std::nullopt;
 }

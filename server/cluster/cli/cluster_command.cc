@@ -52,7 +52,9 @@ Verbs that prepare files need the node to be stopped.
 Verbs for a running cluster talk to the configured node, or with --node HOST:PORT to
 the node at that cluster-port. They need the three cluster-tls-* parameters.
   status                    Shows the leader, the members and their progress, and the
-                            groups, slots and moves of a sharded cluster.
+                            groups, slots and moves of a sharded cluster. Fails if
+                            the cluster lacks a change of the node's requirepass
+                            or users.
   leave                     Removes the node from its cluster.
   remove ID                 Removes the member ID.
   transfer [ID]             Makes the member ID, or any other voter, the leader.

@@ -52,17 +52,6 @@ Status PrintHowToGrow(const config::Config& config, NodeId id) {
   return {};
 }
 
-// Data from another cluster, or with newer types, has raised the level.
-void PrintLevelOfNewCluster(uint32_t level) {
-  if (level >= commands::kSharedSettingsLevel)
-    return fmt::print("The cluster is at level {}.\n", level);
-  fmt::print(
-      "The cluster is at level {}, so that nodes of older versions can join. At that level, it\n"
-      "refuses JSON documents and Bloom filters, and its nodes do not share users or parameters.\n"
-      "To raise the level, run 'holdfast-server cluster upgrade' once the nodes are running.\n",
-      level);
-}
-
 // The directory is ready whether or not the map can be read, and the node's start reports damage.
 void PrintHowToAdmit(const Result<std::optional<GroupMap>>& found) {
   if (!found || !*found || (*found)->map.groups.size() == 1) return;
@@ -200,7 +189,9 @@ Status RunInit(const StoreParts& parts) {
   if (!identity) return std::unexpected(WithAdvice(identity.error(), parts));
   fmt::print("{} is now the first node of a new cluster.\n", parts.config->Text("dir"));
   PrintIdentity(*identity);
-  if (const Result<uint32_t> level = ReadLevelOfSnapshot(parts)) PrintLevelOfNewCluster(*level);
+  fmt::print(
+      "All nodes share the cluster's users and main parameters. To give it those of a changed\n"
+      "configuration, run 'holdfast-server cluster apply'.\n");
   HF_TRY_STATUS(PrintHowToGrow(*parts.config, identity->id));
   PrintHowToAdmit(ReadMapOfSnapshot(parts));
   return {};

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <thread>
 #include <vector>
 
 #include "engine/scratch/cluster_backup.h"
@@ -16,10 +18,26 @@
 #include "server/cluster/cli/terminal_text.h"
 
 namespace holdfast::cluster {
+namespace {
+
+constexpr std::string_view kStatusErrorMark = "\nError:   ";
+
+// A node that has just started, or a follower just after a change, needs a moment to catch up.
+Result<std::string> AskForSettledStatus(const RemoteCluster& cluster) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
+  while (true) {
+    std::string status = HF_TRY(cluster.Ask({"CLUSTER", "STATUS"}));
+    if (!status.contains(kStatusErrorMark) || std::chrono::steady_clock::now() >= deadline)
+      return status;
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
+
+}  // namespace
 
 Status RunStatus(const ClusterCommand& command, const config::Config& config) {
   const RemoteCluster cluster = HF_TRY(RemoteCluster::For(command, config));
-  const std::string status = ForTerminal(HF_TRY(cluster.Ask({"CLUSTER", "STATUS"})));
+  const std::string status = ForTerminal(HF_TRY(AskForSettledStatus(cluster)));
   fmt::print("{}{}", status, status.ends_with('\n') ? "" : "\n");
   if (status.contains("\nLeader:  none\n")) {
     fmt::print(
@@ -27,7 +45,10 @@ Status RunStatus(const ClusterCommand& command, const config::Config& config) {
         "voters is lost for good, see 'holdfast-server cluster recover' in the manual.\n");
   }
   PrintGroupStatus(cluster);
-  return {};
+  if (!status.contains(kStatusErrorMark)) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   "the cluster lacks a password or a user of this node's configuration. To apply "
+                   "it, run 'holdfast-server cluster apply' with that configuration");
 }
 
 // A backup can take hours, so the verb waits for as long as the connection lasts.

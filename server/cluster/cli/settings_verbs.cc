@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <memory>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "engine/acl/user_file.h"
+#include "engine/core/configured_users.h"
 #include "engine/core/live_settings.h"
 #include "engine/store.h"
 #include "engine/support/parse_text.h"
@@ -39,12 +39,6 @@ Result<SettingsRecord> ReadConfiguredSettings(const StoreParts& parts) {
   SettingsRecord record = CaptureUsers(users);
   record.parameters = CaptureConfiguredParameters(*parts.config);
   return record;
-}
-
-bool AdmitsWithoutLogin(const SettingsRecord& record) {
-  const auto user = record.users.find(std::string(acl::kDefaultUser));
-  return user != record.users.end() && std::ranges::count(user->second, "on") != 0 &&
-         std::ranges::count(user->second, "nopass") != 0;
 }
 
 // Users are shown without their rules, which contain the hashes of passwords.
@@ -123,8 +117,8 @@ Status RunApply(const ClusterCommand& command, const StoreParts& parts) {
   const auto before =
       ParseSettings(cluster.Ask(leader, {"CLUSTER", "SETTINGS", "CURRENT"}).value_or(""));
   // A node that never learned the password writes a configuration without it.
-  if (before && before->is_whole && !AdmitsWithoutLogin(*before) && AdmitsWithoutLogin(wanted) &&
-      !command.allow_no_password) {
+  if (before && before->is_whole && !DefaultLoginRules(*before).empty() &&
+      DefaultLoginRules(wanted).empty() && !command.allow_no_password) {
     return MakeError(ErrorCode::kInvalidArgument,
                      "the cluster requires a login, but with this configuration clients could "
                      "connect without a password. Add one, or use --allow-no-password");

@@ -28,12 +28,11 @@
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
 #include "server/cluster/files/pinned_checkpoint.h"
+#include "server/cluster/files/settled_users.h"
 #include "server/cluster/log/log_salvage.h"
 #include "server/cluster/log/vote_file.h"
 #include "snapshot/checkpoint/checkpoint.h"
-#include "snapshot/checkpoint/settings_file.h"
 #include "snapshot/checkpoint/spare_file.h"
-#include "snapshot/checkpoint/type_files.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -205,24 +204,16 @@ Status SaveWhenIdle(StorePersistence& persistence) {
   return saved;
 }
 
-// Only a checkpoint tells which types the data has, so a second one is needed for the settings.
-Status RaiseLevelForTypes(Store& store, std::map<std::string, std::string> parameters) {
-  if (store.core().settings().KeepsSettings()) return {};
-  const DataDirectory& directory = store.log().directory();
-  const std::string checkpoint = aof::JoinPath(
-      directory.LogDirectory(), directory.catalog()->manifest().checkpoints.back().name);
-  if (HF_TRY(snapshot::ReadTypeFiles(store.core().file_system(), checkpoint)).empty()) return {};
-  store.core().Report(LogLevel::kWarning,
-                      "The data has JSON documents or Bloom filters, so the new cluster is at "
-                      "level 2. All its nodes get the users and shared parameters of this one.");
-  ChooseSharedSettings(store.core(), commands::kSharedSettingsLevel, std::move(parameters));
-  return SaveWhenIdle(store.log());
-}
+struct FoundingSnapshot {
+  aof::Manifest manifest;
+  // These users of the configuration have become the cluster's.
+  std::optional<SettingsRecord> users;
+};
 
 // Puts the whole data set into one checkpoint, and returns the manifest that lists it. No log
 // follows that checkpoint, so any later write of a standalone store changes the manifest.
-Result<aof::Manifest> SnapshotStandaloneStore(StoreParts parts, uint32_t level,
-                                              std::optional<GroupSeed> seed) {
+Result<FoundingSnapshot> SnapshotStandaloneStore(StoreParts parts, uint32_t level,
+                                                 std::optional<GroupSeed> seed) {
   parts.role = nullptr;
   parts.keeps_shared_settings = true;
   auto parameters = CaptureConfiguredParameters(*parts.config);
@@ -244,17 +235,19 @@ Result<aof::Manifest> SnapshotStandaloneStore(StoreParts parts, uint32_t level,
                                  parts.config->Text("dir")));
   }
   store->core().position().Set({});  // The new cluster follows no primary until it is told to.
+  std::optional<SettingsRecord> users;
   if (seed) {
     HF_TRY_STATUS(PlantFunctions(*store, seed->functions));
-    PlantGroupSeed(store->core(), *std::move(seed), parameters);
+    PlantGroupSeed(store->core(), *std::move(seed), std::move(parameters));
   } else {
-    ChooseSharedSettings(store->core(), level, parameters);
+    if (!store->core().settings().KeepsSettings()) users = CaptureUsers(store->core().users());
+    ChooseSharedSettings(store->core(), level, std::move(parameters));
   }
   HF_TRY_STATUS(persistence.SetLogEnabled(false));
   HF_TRY_STATUS(SaveWhenIdle(persistence));
-  HF_TRY_STATUS(RaiseLevelForTypes(*store, std::move(parameters)));
   HF_TRY_STATUS(store->Close());
-  return persistence.directory().catalog()->manifest();
+  return FoundingSnapshot{.manifest = persistence.directory().catalog()->manifest(),
+                          .users = std::move(users)};
 }
 
 // The manifest is still a standalone store's, so any raft files are leftovers of an earlier
@@ -486,16 +479,6 @@ Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& conf
   return *newest ? IndexOfCut((*newest)->metadata.cut_frame) : 0;
 }
 
-Result<uint32_t> ReadLevelOfSnapshot(const StoreParts& parts) {
-  FileSystem& files = *parts.file_system;
-  const aof::Manifest manifest = HF_TRY(aof::ReadManifest(files, ManifestPath(*parts.config)));
-  const auto newest = HF_TRY(ReadNewestCheckpoint(files, *parts.config, manifest));
-  if (!newest || !snapshot::HasSharedSettings(newest->metadata)) return commands::kFirstLevel;
-  const std::string record =
-      HF_TRY(snapshot::ReadSharedSettings(files, newest->path, newest->metadata));
-  return HF_TRY(ParseSettings(record)).mark.level;
-}
-
 RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts) {
   return {.file_system = parts.file_system,
           .random = parts.random,
@@ -524,7 +507,9 @@ Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeA
   NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, 0), .id = id};
   std::optional<GroupSeed> planted;
   if (seed != nullptr) planted = HF_TRY(PrepareForGroupSeed(parts, *seed, identity.cluster_id));
-  const aof::Manifest saved = HF_TRY(SnapshotStandaloneStore(parts, level, std::move(planted)));
+  const FoundingSnapshot founding =
+      HF_TRY(SnapshotStandaloneStore(parts, level, std::move(planted)));
+  const aof::Manifest& saved = founding.manifest;
   const auto store_lock = HF_TRY(LockOutStores(parts));
   if (HF_TRY(aof::ReadManifest(files, ManifestPath(config))) != saved) {
     return MakeError(ErrorCode::kBusy,
@@ -538,6 +523,7 @@ Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeA
   base.members.Put({.id = id, .votes = true, .address = address});
   HF_TRY_STATUS(CreateRaftDirectory(parts, {.term = kTermOfNewCluster}));
   HF_TRY_STATUS(RaftLog::Reset(LogOptionsOfDirectory(parts), base));
+  if (founding.users) HF_TRY_STATUS(WriteSettledUsers(files, config, *founding.users));
   HF_TRY_STATUS(WriteNodeFile(files, config, {.identity = identity}));
   HF_TRY_STATUS(SwitchToSingleCheckpoint(parts, saved, {identity.cluster_id, identity.group_id},
                                          *saved.hash_key, saved.checkpoints.back()));

@@ -37,9 +37,6 @@ Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& conf
 Result<std::optional<NodeIdentity>> ReadNodeIdentity(const StoreParts& parts);
 Result<uint64_t> ReadSnapshotIndex(const StoreParts& parts);
 
-// Returns the level of the cluster as of the newest checkpoint.
-Result<uint32_t> ReadLevelOfSnapshot(const StoreParts& parts);
-
 // The options with which the directory's log is opened while the node does not run.
 RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts);
 // Returns true if the directory has a log, a checkpoint or an RDB file that a store would load.
@@ -50,10 +47,10 @@ Result<bool> DirectoryHasData(const StoreParts& parts);
 // cluster. It opens the store to take a snapshot, which clears `import` in `parts.config`.
 // The cluster follows no primary. A part of a full synchronization is refused.
 // Data that comes from a cluster with shared settings keeps those and its level. Other data gets
-// `level`, and from level 2 on the users and shared parameters of the configuration.
+// the users and shared parameters of the configuration. Only tests ask for level 1, which has none.
 // With a seed, the directory must be empty, and the node begins a group of a sharded cluster.
 Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeAddress& address,
-                                 uint32_t level = commands::kFirstLevel,
+                                 uint32_t level = commands::kSharedSettingsLevel,
                                  const GroupSeed* seed = nullptr);
 // Makes an empty directory a node that joins its cluster when it starts.
 Status PrepareJoin(const StoreParts& parts, const NodeIdentity& identity);

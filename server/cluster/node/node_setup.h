@@ -18,7 +18,8 @@ namespace holdfast::cluster {
 
 // Makes the directory the first node of a new cluster. The data of a standalone store is kept.
 // See InitCluster for the level and the seed.
-Result<NodeIdentity> InitNode(const StoreParts& parts, uint32_t level = commands::kFirstLevel,
+Result<NodeIdentity> InitNode(const StoreParts& parts,
+                              uint32_t level = commands::kSharedSettingsLevel,
                               const GroupSeed* seed = nullptr);
 
 struct JoinOffer {

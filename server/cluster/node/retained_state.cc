@@ -5,6 +5,7 @@
 #include "engine/acl/user_lines.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
+#include "server/cluster/files/settled_users.h"
 
 namespace holdfast::cluster {
 
@@ -35,6 +36,8 @@ Status RetainedState::GiveModulesTo(Store& store) const {
 Status RetainedState::GiveUsersTo(Store& store) const {
   SettingsKeeper& settings = store.core().settings();
   settings.Inherit(settings_);
+  if (!users_)
+    settings.SetSettledUsers(ReadSettledUsers(store.core().file_system(), store.config()));
   if (!users_ || settings_.fallback || settings.level() >= commands::kSharedSettingsLevel)
     return {};
   acl::Users& users = store.core().users();

@@ -3,11 +3,13 @@
 #include <sched.h>
 
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "engine/core/settings_keeper.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
+#include "server/cluster/files/settled_users.h"
 #include "server/cluster/node/leader_announcer.h"
 #include "server/cluster/raft/store_effects.h"
 
@@ -60,7 +62,15 @@ void StoreThread::MaintainSettings() {
   const int64_t now_ms = store_.clock().MonotonicMs();
   if (maintained_ms_ > now_ms - kIntervalMs) return;
   maintained_ms_ = now_ms;
-  if (store_.core().settings().Maintain()) questions_.request_snapshot();
+  Core& core = store_.core();
+  if (core.settings().Maintain()) questions_.request_snapshot();
+  const std::optional<SettingsRecord> users = core.settings().TakeSettledUsers();
+  if (!users) return;
+  if (const Status written = WriteSettledUsers(core.file_system(), core.config(), *users);
+      !written) {
+    core.Report(LogLevel::kWarning, "The configured users cannot be recorded for the next start: " +
+                                        written.error().message);
+  }
 }
 
 void StoreThread::Run() {

@@ -92,9 +92,13 @@ class Members:
         return iter(self.all)
 
     def form(self, flags=()):
-        """The first node gets `flags` for `cluster init`, and the others join it."""
+        """The first node founds the cluster with `flags`, and the others join it. Level 1 lets each
+        node have its own parameters."""
         first, *others = (member.process for member in self)
-        first.tool("init", *flags)
+        if self.all[0].options.released:
+            first.tool("init", *flags)
+        else:
+            first.init_at_level_1(*flags)
         self.cluster.nodes.append(first.start())
         for node in others:
             self.cluster.join(node, wait=False)

@@ -133,7 +133,7 @@ func runFounder(t *testing.T, description string) {
 func TestANodeUpgradesAppliesAndRecovers(t *testing.T) {
 	c := newCluster(t, 1)
 	store := open(t, c.directory(1), c.options(1))
-	errorContains(t, store.ApplyClusterSettings(), "level 1")
+	must(t, store.ApplyClusterSettings())
 	must(t, store.UpgradeCluster(true))
 	client := connect(t, redis.Options{Dialer: store.Dial})
 	must(t, client.ConfigSet(ctx, "eviction-action", "drop").Err())

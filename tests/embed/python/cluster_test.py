@@ -47,8 +47,7 @@ class ClusterTest(Case):
 
     def test_a_node_upgrades_applies_and_recovers(self):
         node = self.node(1, peers=())
-        with self.assertRaisesRegex(holdfast.StoreError, "level 1"):
-            node.store.apply_cluster_settings()
+        self.assertEqual(node.info("cluster")["cluster_level"], 2)
         node.store.upgrade_cluster(from_this_node=True)
         node.config_set("eviction-action", "drop")
         old_id = node.info("cluster")["cluster_id"]

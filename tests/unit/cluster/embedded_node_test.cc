@@ -17,14 +17,18 @@
 #include <vector>
 
 #include "aof/check/scratch_directory.h"
+#include "aof/posix_file_system.h"
+#include "engine/system_clock.h"
 #include "holdfast/c_cluster.h"
 #include "holdfast/cluster.h"
 #include "holdfast/command_answer.h"
 #include "holdfast/listen.h"
 #include "holdfast/subscription.h"
 #include "server/cluster/embed/reply_reader.h"
+#include "server/cluster/node/node_setup.h"
 #include "tests/sim/eventually.h"
 #include "tests/sim/quiet_fork.h"
+#include "tests/unit/engine/engine_fixture.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -78,6 +82,22 @@ class EmbeddedNodeTest : public testing::Test {
     if (!db) return db.error().message;
     nodes_[index] = *std::move(db);
     return "";
+  }
+  bool FoundAtFirstLevel() {
+    const ClusterOptions options = OptionsOf(0);
+    config::Config config;
+    engine_test::MustSet(config, {{"dir", Path("0")},
+                                  {"bind", "127.0.0.1"},
+                                  {"cluster-port", std::to_string(ports_[0])},
+                                  {"cluster-tls-cert-file", options.certificate_file},
+                                  {"cluster-tls-key-file", options.key_file},
+                                  {"cluster-tls-ca-cert-file", options.ca_file}});
+    aof::PosixFileSystem files;
+    SystemClock clock;
+    SystemRandom random;
+    return InitNode({.config = &config, .clock = &clock, .random = &random, .file_system = &files},
+                    commands::kFirstLevel)
+        .has_value();
   }
   std::string OpenAll() {
     std::string errors;
@@ -419,7 +439,17 @@ TEST(ReplyReaderTest, ReadsRepliesThatAreCutAnywhere) {
   EXPECT_FALSE(reader.Next());
 }
 
+TEST_F(EmbeddedNodeTest, ANewClusterSharesItsUsers) {
+  ASSERT_EQ(Open(0, OptionsOf(0)), "");
+  ASSERT_EQ(Open(1, OptionsOf(1)), "");
+  ASSERT_TRUE(Eventually([&] {
+    return nodes_[0]->NewSession()->Execute({"ACL", "SETUSER", "ada", "on", ">pw"}).text == "OK";
+  }));
+  EXPECT_EQ(nodes_[1]->NewSession()->Execute({"AUTH", "ada", "pw"}).text, "OK");
+}
+
 TEST_F(EmbeddedNodeTest, AProgramUpgradesAppliesAndRecovers) {
+  ASSERT_TRUE(FoundAtFirstLevel());
   ASSERT_EQ(OpenAll(), "");
   const auto run = [this](size_t index, std::initializer_list<std::string_view> command) {
     return nodes_[index]->NewSession()->Execute(command).text;

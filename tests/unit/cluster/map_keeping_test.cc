@@ -70,7 +70,9 @@ class MapKeeping : public testing::Test {
     std::filesystem::remove_all(path_);
     std::filesystem::create_directory(path_);
     engine_test::MustSet(config_, {{"dir", path_ + "/node"}, {"save", ""}, {"databases", "2"}});
-    HF_CHECK(InitCluster(parts_, 1, {.host = "127.0.0.1", .port = 1, .peer_port = 2}).has_value());
+    // At level 1, each store takes its parameters from `config_`.
+    const NodeAddress address = {.host = "127.0.0.1", .port = 1, .peer_port = 2};
+    HF_CHECK(InitCluster(parts_, 1, address, commands::kFirstLevel).has_value());
     Open(1);
   }
   ~MapKeeping() override {

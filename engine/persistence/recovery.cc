@@ -22,6 +22,7 @@
 #include "engine/persistence/directory/group_data.h"
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/directory/start_findings.h"
+#include "engine/persistence/directory/unread_data.h"
 #include "engine/persistence/save/base_writer.h"
 #include "engine/persistence/save/log_rewrite.h"
 #include "engine/persistence/save/save_scheduler.h"
@@ -61,6 +62,28 @@ uint64_t KeysInKeyspace(keyspace::Keyspace& keyspace) {
   return keys;
 }
 
+// The count can be too high while keys are on disk, but an exact one might have to read them.
+bool SurelyHasNoKeys(keyspace::Keyspace& keyspace) {
+  keyspace::LockedShards locks(keyspace);
+  for (int i = 0; i < keyspace.databases(); ++i) {
+    if (keyspace.SizeOf(locks, i).keys > 0) return false;
+  }
+  return true;
+}
+
+// A directory without a data set was checked before anything in it was changed.
+Status CheckForUnreadData(Core& core, const DataDirectory& directory, bool imported,
+                          uint64_t commands) {
+  const aof::LogLocation& location = *directory.location();
+  const bool began_empty =
+      !imported && commands == 0 && KeysInCheckpoint(directory.recovery_point()) == 0;
+  HF_TRY_STATUS(CheckForMovedFile(core, location, began_empty));
+  if ((!location.checkpoint && location.sources.empty()) || !SurelyHasNoKeys(core.keyspace()))
+    return {};
+  return CheckEmptyStart(core, &location,
+                         commands > 0 || location.checkpoint || location.manifest.base);
+}
+
 aof::PreambleOpener PreamblesOfStore(Core& core, snapshot::RdbReadOptions options = {}) {
   options.skips_unsupported_types = core.config().Bool("skip-unsupported-types");
   return snapshot::RdbPreambles(options);
@@ -78,6 +101,10 @@ Recovery::Recovery(Core& core, DataDirectory& directory, SaveScheduler& schedule
 Status Recovery::Prepare() {
   HF_CHECK(!import_ && !directory_.has_tier());
   HF_TRY_STATUS(FindImport());
+  const aof::LogLocation* location = directory_.location();
+  if (location != nullptr && !location->has_manifest && (import_ || !location->sources.empty()) &&
+      (config::KeepsTier(core_.config()) || directory_.recovery_point()))
+    MarkFirstLoad(core_, *location);
   // These are set now because clients can ask for the progress before Run begins.
   started_ms_ = core_.clock().NowMs();
   started_ns_ = core_.clock().MonotonicNs();
@@ -174,12 +201,14 @@ Status Recovery::Run() {
     must_save = HF_TRY(LoadGroupMap(*execution_, point->checkpoint));
   if (core_.role() != nullptr) return AttachToNode();
   if (imported) HF_TRY_STATUS(Import(end));
-  if (directory_.catalog() == nullptr) return CheckForUnreadData(core_, nullptr, !imported);
+  const bool has_files = directory_.catalog() != nullptr;
+  if (!imported && !core_.in_memory() && (!has_files || directory_.is_private()))
+    HF_TRY_STATUS(CheckEmptyStart(core_, nullptr, /*is_emptied=*/false));
+  if (!has_files) return {};
   end.next_frame = directory_.FirstFrame();
   if (!directory_.location()->sources.empty()) HF_TRY_STATUS(ReplayAndTruncate(end));
-  const bool empty = !imported && progress_.commands.load(std::memory_order_relaxed) == 0 &&
-                     KeysInCheckpoint(directory_.recovery_point()) == 0;
-  HF_TRY_STATUS(CheckForUnreadData(core_, directory_.location(), empty));
+  HF_TRY_STATUS(CheckForUnreadData(core_, directory_, imported,
+                                   progress_.commands.load(std::memory_order_relaxed)));
   HF_TRY_STATUS(directory_.FinishRecovery());
   const bool log_enabled = core_.config().Bool("appendonly");
   if (log_enabled) HF_TRY_STATUS(directory_.OpenLog(end));

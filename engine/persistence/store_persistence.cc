@@ -76,7 +76,9 @@ Status StorePersistence::Close() {
   missing_files_.CheckBeforeStop();
   Status saved = scheduler_.Stop();
   use_recorder_.Stop();
+  const bool has_own_copy = client_saves_.HasOwnCopy();
   HF_TRY_STATUS(directory_.CloseLog());
+  client_saves_.NoteClosed(saved && has_own_copy);
   return saved;
 }
 
@@ -118,7 +120,7 @@ void StorePersistence::ReportProgress() {
   recovery_.ReportProgress();
   save_progress_.Tick();
   backup_.ReportProgress();
-  client_saves_.WarnOfOutdatedDump();
+  client_saves_.Tick();
 }
 
 // A store with a tier starts with every key cold, and its checkpoint consists of the tier's own

@@ -108,7 +108,8 @@ class StorePersistence final : public commands::Persistence {
 
   // Counts a backup that `cluster backup` has collected.
   void RecordBackup(bool succeeded, int64_t seconds) { backup_.RecordOutcome(succeeded, seconds); }
-  // Logs the progress of a load, a save or a backup that takes long. A timer calls this.
+  // Logs the progress of a load, a save or a backup that takes long, and follows the RDB file. A
+  // timer calls this.
   void ReportProgress();
 
   const DataDirectory& directory() const { return directory_; }

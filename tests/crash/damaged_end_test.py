@@ -151,7 +151,11 @@ def case_dump_is_no_file(binary, folder):
     for make in (Path.mkdir, lambda path: path.symlink_to("missing.rdb")):
         with ServerProcess(binary, [], tempfile.mkdtemp(dir=folder), start=False) as server:
             make(dump_of(server))
-            expect("the start warns", "no data is loaded from it" in server.start().output())
+            server.launch()
+            expect("the start is refused", server.process.wait(PATIENCE_S) == 1)
+            expect("the error names the cause", "correct the path of its source" in server.output())
+            dump_of(server).rename(server.folder + ".away")
+            server.start()
 
 
 if __name__ == "__main__":

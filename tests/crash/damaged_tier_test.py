@@ -465,8 +465,6 @@ def case_files_are_removed_while_it_runs(binary, folder):
                    store.server.output().partition("is missing")[2], PATIENCE_S)
         store.restart()
         store.expect_whole()
-        store.restart(lambda: remove(store, "appendonlydir"))
-        expect("a start says that the data set is gone", "has left tables" in store.server.output())
 
 
 def case_another_store_takes_the_path(binary, folder):

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Tests which data a start chooses, and that dump.rdb is current or absent after a client's save,
-also when the server is killed or its disk is full."""
+"""Tests which data a start chooses, and that dump.rdb is current or absent after a client's save
+or a `save` rule, also when the server is killed or its disk is full."""
 
 import itertools
 import os
@@ -18,11 +18,12 @@ from harness.checks import PATIENCE_S, eventually, expect
 from harness.deployment import (COMPATIBLE, NO_PERSISTENCE, add_keys, await_saves, call, dump_of,
                                 keys_in_dump, keys_of, make_dump, shut_down)
 from harness.resp import ConnectionLost
-from harness.server_process import ServerProcess, aof_check
+from harness.server_process import ServerFailed, ServerProcess, aof_check
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume, enter_mount_namespace
 
 # Without `save` rules, a stop leaves dump.rdb as it is.
 WITHOUT_RULES = COMPATIBLE + ["--save", ""]
+DROP = ["--eviction-action", "drop"]
 
 
 def dumps_below(folder):
@@ -42,17 +43,85 @@ def follow_advice(text):
 def case_adopted_file_is_set_aside(binary, folder):
     original = make_dump("old")
     Path(folder, "dump.rdb").write_bytes(original)
-    with ServerProcess(binary, ["--save", "1 1"], folder) as server:
+    with ServerProcess(binary, ["--save", ""], folder) as server:
         server.terminate()
         before = call(server.start(), "LASTSAVE")
         add_keys(server, "new")
-        eventually("a rule saves", lambda: "finished successfully" in server.output(), PATIENCE_S)
-        expect("an automatic snapshot leaves the file", dump_of(server).exists())
+        time.sleep(1)  # LASTSAVE counts whole seconds.
+        call(server, "BGREWRITEAOF")
+        await_saves(server)
+        expect("without rules, a snapshot leaves the file", dump_of(server).exists())
         expect("it does not end a job's wait", call(server, "LASTSAVE") == before)
         call(server, "BGSAVE")
         eventually("LASTSAVE advances", lambda: call(server, "LASTSAVE") > before, PATIENCE_S)
         expect("there is no old file to copy", not dump_of(server).exists())
         expect("Redis's file is kept", dumps_below(folder) == [original])
+
+
+def adopt(binary, folder, flags):
+    data = tempfile.mkdtemp(dir=folder)
+    Path(data, "dump.rdb").write_bytes(make_dump("old"))
+    return ServerProcess(binary, flags, data)
+
+
+def await_absence(server):
+    eventually("the file is set aside", lambda: not dump_of(server).exists(), PATIENCE_S)
+
+
+def await_renewal(server, keys):
+    eventually("the file is renewed", lambda: keys_in_dump(dump_of(server)) == keys, PATIENCE_S)
+
+
+def case_rules_set_an_outdated_file_aside(binary, folder):
+    def set_rule(server):
+        call(server, "CONFIG", "SET", "save", "1 1")
+
+    def restart_after_a_crash(server):
+        call(server, "WAITAOF", 1, 0, 0)
+        server.kill()
+        set_rule(server.start())
+
+    def take_snapshot(server):
+        call(server, "BGREWRITEAOF")
+
+    for flags, step in (([], set_rule), (DROP, set_rule), ([], restart_after_a_crash),
+                        ([], take_snapshot), (COMPATIBLE, take_snapshot),
+                        ([], ServerProcess.terminate)):
+        with adopt(binary, folder, flags) as server:
+            add_keys(server, "new")
+            step(server)
+            await_absence(server)
+            server.terminate()
+            expect("Redis's file is kept", len(dumps_below(server.folder)) == 1)
+            expect("no key is lost", keys_of(server.start()) == {"old", "new"})
+
+
+def case_rules_renew_the_file(binary, folder):
+    for flags in ([], DROP, ["--appendonly", "no"]):
+        with adopt(binary, folder, COMPATIBLE + flags + ["--save", "1 1"]) as server:
+            add_keys(server, "first")
+            eventually("Redis's file is replaced", lambda: len(dumps_below(server.folder)) == 2,
+                       PATIENCE_S)
+            add_keys(server, "second")
+            await_renewal(server, {"old", "first", "second"})
+            server.kill()
+            expect("no key is lost", keys_of(server.start()) == {"old", "first", "second"})
+
+
+def case_failed_renewal_refuses_no_write(binary, folder):
+    with ServerProcess(binary, COMPATIBLE + ["--save", "1 1", "--appendonly", "no"],
+                       folder) as server:
+        blocker = Path(folder, "temp-dump.rdb.partial")
+        for name in ("first", "second"):
+            call(server, "SAVE")
+            expect("a save removes the old file", not Path(folder, "dump.rdb.outdated").exists())
+            blocker.mkdir()
+            add_keys(server, name)
+            await_absence(server)
+            add_keys(server, "later")
+            blocker.rmdir()
+        left = [path.name for path in Path(folder).glob("*") if re.match("dump|set-", path.name)]
+        expect(f"only one old file is kept: {left}", left == ["dump.rdb.outdated"])
 
 
 def case_unknown_file_is_named(binary, folder):
@@ -91,7 +160,6 @@ def case_stop_renews_only_its_own_file(binary, folder):
     with ServerProcess(binary, COMPATIBLE, tempfile.mkdtemp(dir=folder), start=False) as server:
         dump_of(server).write_bytes(make_dump("adopted"))
         add_keys(server.start(), "first")
-        eventually("a warning", lambda: "lacks the newest" in server.output(), PATIENCE_S)
         server.terminate()
         expect("the file is current", keys_in_dump(dump_of(server)) == {"adopted", "first"})
         subprocess.run(["cp", "-a", dump_of(server), folder + "/backup"], check=True)
@@ -101,8 +169,10 @@ def case_stop_renews_only_its_own_file(binary, folder):
         blocker = Path(server.start().folder, "temp-dump.rdb.partial")
         blocker.mkdir()
         expect("a failure does not block the stop", server.terminate() == 0)
+        expect("it leaves no old file", not dump_of(server).exists())
         blocker.rmdir()
-        call(server.start(), "FLUSHALL")
+        call(server.start(), "SAVE")
+        call(server, "FLUSHALL")
         server.terminate()
         time.sleep(0.05)  # The times of files advance in ticks of the kernel's clock.
         subprocess.run(["cp", "-a", folder + "/backup", dump_of(server)], check=True)
@@ -149,6 +219,65 @@ def case_export_is_no_restore(binary, folder):
         expect("a later write is noticed", "may hold newer data" in refusal_of(server))
         dump_of(server).unlink()
         expect("the advice keeps it", keys_of(server.start()) == {"first", "second"})
+
+
+# Each of these gives the files of the directory "$0" new times.
+CHANGES_OF_TIMES = ('chown -R "$(id -u)" "$0"', 'chmod 600 "$0/dump.rdb"', 'touch "$0/dump.rdb"',
+                    'mv "$0" "$0.old" && cp -a "$0.old" "$0"',
+                    'mv "$0" "$0.old" && cp -r "$0.old" "$0" && touch "$0/dump.rdb"')
+
+
+def change_times(server, script):
+    time.sleep(0.05)  # The times of files advance in ticks of the kernel's clock.
+    subprocess.run(["sh", "-c", script, server.folder], check=True)
+
+
+def keys_after_start(server):
+    """Follows the advice to move the file away if the start is refused."""
+    try:
+        return keys_of(server.start())
+    except ServerFailed:
+        expect("the start says why it fails", "may hold newer data" in server.output())
+        dump_of(server).unlink()
+        return keys_of(server.start())
+
+
+def case_new_times_bring_no_export_back(binary, folder):
+    export = make_dump("old")
+    for script, ending in itertools.product(CHANGES_OF_TIMES, ("stop", "kill", "0.6.0")):
+        with ServerProcess(binary, COMPATIBLE, tempfile.mkdtemp(dir=folder)) as server:
+            note = Path(server.folder, "appendonlydir", "appendonly.aof.dumps-seen")
+            dump_of(server).write_bytes(export)
+            eventually("the file is seen", lambda: f"\n{len(export)}-" in note.read_text())
+            add_keys(server, "new")
+            call(server, "WAITAOF", 1, 0, 0)
+            if ending == "kill":
+                server.kill()
+            else:
+                server.terminate()
+            if ending == "0.6.0":
+                note.unlink()
+            change_times(server, script)
+            keys = keys_of(server.start()) if ending == "stop" else keys_after_start(server)
+            expect(f"the data stays after {ending} and {script}", keys == {"new"})
+
+
+def case_new_times_keep_no_restore_back(binary, folder):
+    backup = make_dump("restored")
+    for script in CHANGES_OF_TIMES:
+        with ServerProcess(binary, COMPATIBLE, tempfile.mkdtemp(dir=folder)) as server:
+            Path(folder, "backup").write_bytes(backup)
+            add_keys(server, "own")
+            server.terminate()
+            Path(folder, "backup").rename(dump_of(server))
+            change_times(server, script)
+            expect(f"the file is loaded after {script}", keys_of(server.start()) == {"restored"})
+            add_keys(server, "own")
+            server.kill()
+            time.sleep(0.05)
+            dump_of(server).write_bytes(make_dump("again"))
+            change_times(server, CHANGES_OF_TIMES[0])
+            expect("it is loaded after a crash", keys_of(server.start()) == {"again"})
 
 
 def case_restore_before_a_stop_without_a_save(binary, folder):

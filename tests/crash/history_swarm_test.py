@@ -49,7 +49,7 @@ class Run:
         self.rng, self.binary, self.folder = random.Random(seed), binary, Path(folder)
         self.clock = ShiftedClock(self.folder)
         self.mode = self.rng.choice(([], ["--eviction-action", "drop"]))
-        flags = ["--history-keep", "1000000 always", "--snapshot-keep", self.rng.choice((1, 1, 3))]
+        flags = ["--history-keep", 1000000, "--snapshot-keep", self.rng.choice((1, 1, 3))]
         self.data = self.folder / "data"
         self.data.mkdir()
         self.server = ServerProcess(binary, flags + self.mode, str(self.data), self.clock.wrapper,

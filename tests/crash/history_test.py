@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The server's own snapshots and rewrites keep the history of `history-keep` while there is room
+"""Every snapshot and rewrite keeps the history of `history-keep` while there is room
 for it, and a store without a cold tier can be backed up.
 
 The cases with a small volume mount a file system, so without root they are skipped.
@@ -20,6 +20,7 @@ from pathlib import Path
 from harness.aof_checker import run_aof_check
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.deployment import await_saves, shut_down
 from harness.faulty_disk import faulty_disk_wrapper
 from harness.resp import encode
 from harness.server_process import REDIS_SERVER, ServerProcess
@@ -189,20 +190,25 @@ def case_an_edited_log_stays_in_it(binary, folder):
         store.expect_export(before)
 
 
-def case_clients_release_it(binary, folder):
-    for flags in MODES:
+def case_every_save_keeps_it(binary, folder):
+    for flags in (*MODES, ("--redis-compatible", "yes", "--history-keep", 3600)):
         with Store(binary, folder, *flags) as store:
+            store.must("SET", "key", SECRET)
+            mark = store.mark()
+            store.must("FLUSHALL")
             for command in ("SAVE", "BGSAVE", "BGREWRITEAOF", "COMPACT"):
-                for setting in ("3600 always", "3600"):
-                    store.must("CONFIG", "SET", "history-keep", setting)
-                    store.must("SET", "key", SECRET)
-                    store.must("DEL", "key")
-                    before = store.field("aof_rewrites")
-                    store.must(command)
-                    eventually("the save", lambda: store.field("aof_rewrites") > before, PATIENCE_S)
-                    found = subprocess.run(["grep", "-rq", SECRET, store.folder], check=False)
-                    expect("%s obeys %s" % (command, setting), ("always" in setting)
-                           == (store.field("history_bytes") > 0) == (found.returncode == 0))
+                store.must("INCR", "counter")
+                store.must(command)
+                await_saves(store)
+            store.must("DEBUG", "RELOAD")
+            store.must("BACKUP", "TO", tempfile.mkdtemp(dir=folder))
+            shut_down(store, "SAVE")
+            store.expect_export(mark)
+            store.start().must("CONFIG", "SET", "history-keep", 0, "snapshot-keep", 1)
+            store.must("COMPACT")
+            found = subprocess.run(["grep", "-rq", SECRET, store.folder], check=False)
+            expect("the manual's way erases the value", found.returncode == 1)
+            store.must("CONFIG", "SET", "history-keep", "3600 always")
             with store.connect() as client:
                 for wrong in ("", "-1", "1h", "always", "5 never", "5 always 6"):
                     expect("%r is refused" % wrong,
@@ -288,7 +294,7 @@ def case_it_keeps_no_values_that_were_deleted_before_a_save(binary, folder):
 
 def case_clock_went_back_in_an_earlier_period(binary, folder):
     clock = ShiftedClock(Path(folder))
-    with Store(binary, folder, "--history-keep", "86400 always", wrapper=clock.wrapper) as store:
+    with Store(binary, folder, "--history-keep", 86400, wrapper=clock.wrapper) as store:
         store.write("key", 100)
         when, digest = store.mark()
         store.must("FLUSHALL")
@@ -301,17 +307,6 @@ def case_clock_went_back_in_an_earlier_period(binary, folder):
         store.expect_export((positions[0], digest))
 
 
-def case_backup_job_of_redis(binary, folder):
-    """With redis-compatible, only an explicit history-keep lets SAVE release the history."""
-    for flags in ((), ("--history-keep", 3600)):
-        with Store(binary, folder, "--redis-compatible", "yes", *flags) as store:
-            store.must("SET", "key", "value")
-            store.must("SAVE")
-            expect("SAVE obeys %s" % (flags,), (store.field("history_bytes") > 0) == (not flags))
-            store.must("COMPACT")
-            expect("COMPACT releases it", store.field("history_bytes") == 0)
-
-
 def case_damaged_start(binary, folder):
     """The check reads the retained base, or the tables that only the retained checkpoint has."""
     for flags, pattern in ((DROP, "*.base.aof"), ((), "*.checkpoint/*.sst")):
@@ -319,7 +314,6 @@ def case_damaged_start(binary, folder):
             store.write("key", 200)
             store.must("SAVE")
             path = max(store.files(pattern), key=os.path.getsize)
-            store.must("CONFIG", "SET", "history-keep", "3600 always")
             store.must("FLUSHALL")
             store.must("SET", "later", 1)
             store.must("COMPACT")

@@ -26,6 +26,7 @@
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/directory/start_choice.h"
 #include "engine/persistence/directory/start_findings.h"
+#include "engine/persistence/directory/unread_data.h"
 #include "engine/persistence/disk/disk_usage.h"
 #include "engine/persistence/disk/workspace.h"
 #include "engine/tier/cold_tier.h"
@@ -164,8 +165,9 @@ Status DataDirectory::Open() {
 Status DataDirectory::ChooseData() {
   HF_CHECK(lock_ != nullptr && !is_private_);
   const Result<aof::LogLocation> log = Locate();
-  has_set_log_aside_ = HF_TRY(ChooseDataSet(core_, log));
-  return log && !has_set_log_aside_ ? CheckForOlderManifest(core_, *log) : Status();
+  if (HF_TRY(ChooseDataSet(core_, log)) || !log || log->manifest.cluster) return {};
+  if (!log->checkpoint && log->sources.empty()) return CheckFirstStart(core_, *log);
+  return CheckForOlderManifest(core_, *log);
 }
 
 // Without this check, an empty store would be created next to the data that the user meant to open.
@@ -262,7 +264,6 @@ Status DataDirectory::ReadLocation() {
   }
   CheckForBackup(core_, *location_);
   HF_TRY_STATUS(RestoreCheckpointFiles(core_, *location_));
-  if (!has_set_log_aside_) CheckForRemovedDataSet(core_, *location_, TierDirectory());
   auto point = snapshot::FindRecoveryPoint(files, *location_);
   if (!point)
     return std::unexpected(RefusalOfCheckpoint(core_, std::move(point).error(), *location_));

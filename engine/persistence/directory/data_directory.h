@@ -141,7 +141,6 @@ class DataDirectory {
   Core& core_;
   PrivateFolder private_folder_{core_};
   bool is_private_ = false;
-  bool has_set_log_aside_ = false;
   ColdTier* tier_ = nullptr;
   memtable::HashSeed seed_;
   bool has_redis_log_ = false;

@@ -1,10 +1,10 @@
 #include "engine/persistence/directory/start_choice.h"
 
 #include <fmt/core.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,6 +13,7 @@
 #include "aof/read/single_file.h"
 #include "engine/config/storage_rules.h"
 #include "engine/core/core.h"
+#include "engine/persistence/directory/dump_watch.h"
 #include "engine/persistence/directory/initial_data.h"
 #include "engine/persistence/directory/set_aside.h"
 #include "holdfast/check.h"
@@ -42,52 +43,82 @@ Status VerifyDump(Core& core) {
   return MakeError(ErrorCode::kCorruption, reader.verdict().Text());
 }
 
-std::chrono::nanoseconds SinceEpoch(const timespec& time) {
-  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
+struct LastWrite {
+  std::chrono::nanoseconds time{0};  // It is 0 if the data set records no time.
+  bool is_certain = true;            // Damage may hide later writes.
+};
 
-// This is the time of the dump's last status change, which `mv` and `cp -p` do not preserve.
-std::optional<std::chrono::nanoseconds> ArrivalOf(const std::string& dump) {
-  struct stat link = {};
-  struct stat target = {};
-  if (::lstat(dump.c_str(), &link) != 0 || ::stat(dump.c_str(), &target) != 0) return std::nullopt;
-  return std::max(SinceEpoch(link.st_ctim), SinceEpoch(target.st_ctim));
-}
-
-// The result is false if a time is not known.
-bool WasWrittenSinceArrival(const std::string& path, const std::string& dump) {
-  struct stat written = {};
-  const auto arrival = ArrivalOf(dump);
-  return arrival && ::stat(path.c_str(), &written) == 0 && SinceEpoch(written.st_mtim) > *arrival;
-}
-
-// The record of a sync and a stop change the log too, so only its commands count. The result is
-// true if the log cannot be read.
-bool HasCommandSinceArrival(Core& core, const aof::LogLocation& log, const std::string& dump) {
+// The record of a sync and a stop change the log too, so only its commands count.
+LastWrite FindLastWrite(Core& core, const aof::LogLocation& log) {
   constexpr std::chrono::milliseconds kLagOfClock{20};
-  const auto is_changed = [&](const aof::LogSource& source) {
-    return WasWrittenSinceArrival(source.path, dump);
-  };
-  const auto arrival = ArrivalOf(dump);
-  if (!arrival || std::ranges::none_of(log.sources, is_changed)) return false;
+  UnixMs last_ms = 0;
   aof::LogReadOptions options{.open_preamble = snapshot::RdbPreambles()};
   if (log.checkpoint) {
     const auto metadata = snapshot::ReadCheckpoint(
         core.file_system(), aof::JoinPath(log.directory, log.checkpoint->name),
         snapshot::TableChecks::kNone);
-    if (!metadata) return true;
+    if (!metadata) return {.is_certain = false};
     options.first_frame = metadata->cut_frame + 1;
+    last_ms = metadata->cut_ms;
   }
   aof::LogReader reader(core.file_system(), log.sources, options);
-  const auto is_later = [&](const aof::LogBatch& batch) {
-    return std::ranges::any_of(batch.groups, [&](const aof::LogGroup& group) {
-      return std::chrono::milliseconds(batch.TimeOf(group)) + kLagOfClock > *arrival;
-    });
-  };
   aof::LogBatch batch;
   Result<bool> has_batch = reader.Next(batch);
-  while (has_batch.value_or(false) && !is_later(batch)) has_batch = reader.Next(batch);
-  return has_batch.value_or(true) || reader.verdict().kind != aof::LogVerdict::Kind::kSound;
+  for (; has_batch.value_or(false); has_batch = reader.Next(batch)) {
+    for (const aof::LogGroup& group : batch.groups)
+      last_ms = std::max<UnixMs>(last_ms, batch.TimeOf(group));
+  }
+  LastWrite last{.is_certain = has_batch.has_value() &&
+                               reader.verdict().kind == aof::LogVerdict::Kind::kSound};
+  if (last_ms != 0) last.time = std::chrono::milliseconds(last_ms) + kLagOfClock;
+  return last;
+}
+
+enum class DumpArrival : uint8_t { kAfterLastWrite, kBeforeSave, kUnclear };
+
+// No store has seen the file, and none has stopped cleanly without it. Its status has changed since
+// the last write, but chown does that too, and a copy of the directory renews all times.
+bool HasProvenArrival(const aof::LogLocation& log, const FileTimes& dump, const LastWrite& last,
+                      bool was_watched, bool had_dump) {
+  if (last.time.count() != 0 && TimesOfFile(log.directory).created > last.time) return false;
+  const FileTimes note = TimesOfFile(DumpSightingPath(log));
+  if (was_watched && note.changed == note.modified) return true;
+  const auto written = std::max(last.time, TimesOfFile(log.manifest_path).modified);
+  // A file that is copied over another one keeps the creation time of that.
+  return dump.created > written || ((was_watched || had_dump) && dump.modified > written);
+}
+
+// A file that arrived while the server ran may be an export, as that of `redis-cli --rdb`.
+DumpArrival FindArrival(Core& core, const Result<aof::LogLocation>& log,
+                        const std::string& fingerprint, bool had_dump) {
+  using Since = DumpSighting::Since;
+  const config::Config& config = core.config();
+  aof::LogLocation place;
+  place.manifest_path = aof::JoinPath(config.Path("appenddirname"),
+                                      aof::ManifestFileName(config.Text("appendfilename")));
+  const DumpSighting note = ReadDumpSighting(core.file_system(), place).value_or(DumpSighting());
+  const bool was_watched = note.name == config.Text("dbfilename");
+  const bool was_seen = was_watched && note.fingerprint == fingerprint;
+  const Since since = was_seen ? note.since : Since::kNothing;
+  if (!log) return since == Since::kNothing ? DumpArrival::kAfterLastWrite : DumpArrival::kUnclear;
+  if (was_watched && !was_seen && !note.data_set.empty() &&
+      note.data_set == FingerprintDataSet(core.file_system(), *log))
+    return DumpArrival::kAfterLastWrite;
+  const FileTimes dump = TimesOfFile(config.Path("dbfilename"));
+  const auto arrival = was_seen ? note.arrival : dump.changed;
+  // The times are not known on a file system that the program implements.
+  if (arrival.count() == 0) return DumpArrival::kAfterLastWrite;
+  if (since == Since::kSave || TimesOfFile(log->manifest_path).modified > arrival)
+    return DumpArrival::kBeforeSave;
+  if (since == Since::kWrite) return DumpArrival::kUnclear;
+  const LastWrite last = FindLastWrite(core, *log);
+  const bool log_has_changed = std::ranges::any_of(log->sources, [&](const aof::LogSource& source) {
+    return TimesOfFile(source.path).modified > arrival;
+  });
+  if (log_has_changed && (!last.is_certain || last.time > arrival)) return DumpArrival::kUnclear;
+  return was_seen || HasProvenArrival(*log, dump, last, was_watched, had_dump)
+             ? DumpArrival::kAfterLastWrite
+             : DumpArrival::kUnclear;
 }
 
 // Returns whether the file was put beside Holdfast's own data in order to replace it.
@@ -100,12 +131,10 @@ Result<bool> IsRequestToRestore(Core& core, const Result<aof::LogLocation>& log,
   const std::string record_path = aof::DumpRecordPath(logs, name);
   const auto record = aof::ReadDumpRecord(core.file_system(), record_path);
   if (record && !record->contains(fingerprint)) {
-    if (!log) return true;
-    // A file that arrived while the server ran may be an export, as that of `redis-cli --rdb`.
-    const bool saved_since = WasWrittenSinceArrival(log->manifest_path, dump);
-    if (!saved_since && !HasCommandSinceArrival(core, *log, dump)) return true;
+    const DumpArrival arrival = FindArrival(core, log, fingerprint, !record->empty());
+    if (arrival == DumpArrival::kAfterLastWrite) return true;
     // Redis would have overwritten it, unless its name has only now been set to select a backup.
-    if (saved_since && !core.config().SavePoints().empty() &&
+    if (arrival == DumpArrival::kBeforeSave && !core.config().SavePoints().empty() &&
         core.config().Text("dbfilename") == "dump.rdb")
       return false;
   }

@@ -22,51 +22,6 @@
 namespace holdfast {
 namespace {
 
-// A warning is not worth a failed start, so what cannot be looked at counts as absent.
-bool HoldsBytes(FileSystem& files, const std::string& path) {
-  if (files.IsDirectory(path).value_or(true)) return false;
-  const auto file = files.Open(path, {});
-  return file && (*file)->Size().value_or(0) > 0;
-}
-
-std::vector<std::string> NamesIn(FileSystem& files, const std::string& directory) {
-  return files.List(directory).value_or(std::vector<std::string>());
-}
-
-// Data that a start with another appendfilename, appenddirname or dbfilename would read.
-std::vector<std::string> DataFilesIn(FileSystem& files, const config::Config& config) {
-  const std::string directory = config.Text("dir");
-  const std::string dump = config.Text("dbfilename");
-  std::vector<std::string> found;
-  for (const std::string& name : NamesIn(files, directory)) {
-    const std::string path = aof::JoinPath(directory, name);
-    if (name == config.Text("appenddirname")) {
-      for (const std::string& inner : NamesIn(files, path)) {
-        if (inner.ends_with(".manifest") && !inner.starts_with("temp-"))
-          found.push_back(aof::JoinPath(path, inner));
-      }
-    } else if (name.ends_with(".aof") || (!dump.empty() && (name == dump || name == "dump.rdb"))) {
-      found.push_back(path);
-    } else {
-      found.push_back(aof::JoinPath(path, aof::ManifestFileName(config.Text("appendfilename"))));
-    }
-  }
-  std::erase_if(found, [&files](const std::string& path) { return !HoldsBytes(files, path); });
-  return found;
-}
-
-Status CheckForMovedFile(Core& core, const aof::LogLocation& location, bool empty) {
-  const std::optional<std::string> path =
-      aof::FindAbandonedSingleFile(core.file_system(), location,
-                                   core.config().Text("appendfilename"))
-          .value_or(std::nullopt);
-  if (!path) return {};
-  std::string finding = aof::DescribeAbandonedSingleFile(*path);
-  if (empty) return MakeError(ErrorCode::kInvalidArgument, std::move(finding));
-  core.Report(LogLevel::kWarning, finding);
-  return {};
-}
-
 // aof-check can salvage such a checkpoint.
 bool IsSoundApartFromTables(FileSystem& files, const aof::LogLocation& location) {
   const auto metadata =
@@ -78,20 +33,15 @@ bool IsSoundApartFromTables(FileSystem& files, const aof::LogLocation& location)
 
 }  // namespace
 
-Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool empty) {
-  if (core.in_memory()) return {};
-  if (location != nullptr) HF_TRY_STATUS(CheckForMovedFile(core, *location, empty));
-  if (!empty) return {};
-  for (const std::string& path : DataFilesIn(core.file_system(), core.config())) {
-    if (location != nullptr && (path == location->manifest_path ||
-                                std::ranges::find(location->sources, path, &aof::LogSource::path) !=
-                                    location->sources.end()))
-      continue;
-    core.Report(LogLevel::kWarning,
-                fmt::format("The store is empty, and {} is not read with this configuration (see "
-                            "appendonly, appenddirname, appendfilename, dbfilename and import)",
-                            path));
-  }
+Status CheckForMovedFile(Core& core, const aof::LogLocation& location, bool empty) {
+  const std::optional<std::string> path =
+      aof::FindAbandonedSingleFile(core.file_system(), location,
+                                   core.config().Text("appendfilename"))
+          .value_or(std::nullopt);
+  if (!path) return {};
+  std::string finding = aof::DescribeAbandonedSingleFile(*path);
+  if (empty) return MakeError(ErrorCode::kInvalidArgument, std::move(finding));
+  core.Report(LogLevel::kWarning, finding);
   return {};
 }
 
@@ -171,19 +121,6 @@ Status RestoreCheckpointFiles(Core& core, const aof::LogLocation& location) {
                             table.name, path, table.twin));
   }
   return {};
-}
-
-void CheckForRemovedDataSet(Core& core, const aof::LogLocation& location,
-                            const std::string& tier_directory) {
-  const auto is_table = [](const std::string& name) { return name.ends_with(".sst"); };
-  if (location.has_manifest ||
-      std::ranges::none_of(NamesIn(core.file_system(), tier_directory), is_table))
-    return;
-  core.Report(
-      LogLevel::kWarning,
-      fmt::format("An earlier process has left tables in {}, but its data set is not in {}. "
-                  "These tables alone are not a data set, so they are not used",
-                  tier_directory, location.directory));
 }
 
 Error RefusalOfCheckpoint(Core& core, Error error, const aof::LogLocation& location) {

@@ -1,6 +1,6 @@
-// These functions report problems in the data directory to the operator at startup: data that is
-// not read, and damage that aof-check cannot repair. The thread that opens the store calls them.
-// Only RestoreCheckpointFiles and CheckForBackup change a file.
+// These functions report problems in the files of a data set to the operator at startup, such as
+// damage that aof-check cannot repair. The thread that opens the store calls them. Only
+// RestoreCheckpointFiles and CheckForBackup change a file.
 #pragma once
 
 #include <string>
@@ -18,9 +18,8 @@ namespace holdfast {
 class Core;
 
 // Warns of a single log file that the manifest does not name. If the store began without any data
-// (`empty`) that is an error instead, and other logs and dumps in the directory get a warning.
-// `location` is null if the store keeps nothing.
-Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool empty);
+// (`empty`), that is an error instead.
+Status CheckForMovedFile(Core& core, const aof::LogLocation& location, bool empty);
 
 // Returns whether `aof-load-corrupt-tail-max-size` lets a start go on without the damage that
 // `reader` has found, and logs why. `consequence` ends the warning if it does.
@@ -37,10 +36,6 @@ Error RefusalOfDamage(Core& core, const aof::LogReader& reader, bool has_checkpo
 // that. The caller holds the lock of the data directory. It fails if the start would go on to
 // delete the only sound copy of a table.
 Status RestoreCheckpointFiles(Core& core, const aof::LogLocation& location);
-
-// Warns if an earlier process has left tables in the tier's directory, but no data set.
-void CheckForRemovedDataSet(Core& core, const aof::LogLocation& location,
-                            const std::string& tier_directory);
 
 // Takes the error from opening the location's checkpoint. If that is damage, but not in a table,
 // and there is no older checkpoint to go back to, this adds that only a backup helps.

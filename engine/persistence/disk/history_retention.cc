@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "aof/check/cut_cost.h"
 #include "aof/read/log_history.h"
 #include "aof/write/log_front.h"
 #include "engine/config/config.h"
@@ -82,17 +81,14 @@ void HistoryRetention::ReleaseIfDiskIsFull() {
   }
 }
 
-void HistoryRetention::PrepareSave(bool by_client) {
-  const bool keeps = !by_client || core_.config().Text("history-keep").ends_with("always");
-  if (LogCatalog* catalog = Catalog())
-    catalog->SetKeepsHistory(keeps && KeepMs() > 0 && has_space_.load());
+void HistoryRetention::PrepareSave() {
+  if (LogCatalog* catalog = Catalog()) catalog->SetKeepsHistory(KeepMs() > 0 && has_space_.load());
   // After a manifest without a log, a start could not tell that the released logs are obsolete.
   if (core_.log().active() == nullptr) remover_.Wait();
-  if (!keeps && KeepMs() > 0 && earliest_ms() != 0) {
-    core_.Report(LogLevel::kNotice, "A client's save ends the history, which began at " +
-                                        aof::UtcText(earliest_ms()) +
-                                        ". To keep it, add 'always' to history-keep");
-  }
+}
+
+void HistoryRetention::FinishSave() {
+  if (KeepMs() == 0) remover_.Wait();
 }
 
 bool HistoryRetention::IsTrimDue() const {

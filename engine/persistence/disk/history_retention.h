@@ -37,7 +37,10 @@ class HistoryRetention {
   // A start calls this before it writes to the disk.
   void ReleaseIfDiskIsFull();
   // Decides whether the save that is about to run keeps the history.
-  void PrepareSave(bool by_client);
+  void PrepareSave();
+  // With `history-keep 0`, a save ends only when no file has the values that were deleted before
+  // it.
+  void FinishSave();
   // The result is empty if the store cannot have a history.
   aof::Manifest CurrentManifest() const;
   // Returns the checkpoints of a node that `snapshot-keep` alone would not keep, oldest first.

@@ -34,20 +34,6 @@ Result<aof::DumpRecord> DumpsStillIn(FileSystem& files, const std::string& direc
   return present;
 }
 
-// Docker creates a directory if the source of a bind mount does not exist.
-void WarnOfOtherEntry(Core& core, const std::string& path) {
-  std::error_code unknown;
-  const bool is_directory = core.file_system().IsDirectory(path).value_or(false);
-  const bool is_broken_link =
-      std::filesystem::is_symlink(path, unknown) && !std::filesystem::exists(path, unknown);
-  if (!is_directory && !is_broken_link) return;
-  core.Report(
-      LogLevel::kWarning,
-      fmt::format("{} is {}, so no data is loaded from it. If it is a mount or a link, check "
-                  "the path of its source",
-                  path, is_directory ? "a directory" : "a link to a missing file"));
-}
-
 }  // namespace
 
 // CONFIG SET can change the name at any time, so an operation reads it once.
@@ -57,6 +43,7 @@ struct DumpFile::Paths {
   std::string dump = aof::JoinPath(directory, name);
   std::string partial = aof::JoinPath(directory, "temp-" + name + ".partial");
   std::string complete = aof::JoinPath(directory, "temp-" + name + ".complete");
+  std::string outdated = dump + ".outdated";
   // Stores without persistence may share the directory and the name.
   std::string lock = aof::JoinPath(directory, "holdfast-" + name + ".lock");
 };
@@ -101,7 +88,8 @@ Status DumpFile::Start() {
   FileSystem& files = core_.file_system();
   const Paths paths = CurrentPaths();
   const std::string found = aof::FingerprintDump(files, paths.dump).value_or("");
-  if (found.empty() && !paths.name.empty()) WarnOfOtherEntry(core_, paths.dump);
+  if (directory_.catalog() == nullptr || directory_.is_private())
+    claim_.emplace(paths.directory, paths.name);
   const MutexLock lock(mutex_);
   has_log_directory_ = directory_.catalog() != nullptr;
   const auto stored = has_log_directory_ ? aof::ReadDumpRecord(files, RecordPath()) : std::nullopt;
@@ -136,6 +124,8 @@ Status DumpFile::Start() {
     record_[found] = is_leftover ? aof::DumpOrigin::kAdopted : aof::DumpOrigin::kIgnored;
   }
   is_known_ = aof::IsKnownDump(record_, found);
+  is_own_ = is_known_ && record_[found] == aof::DumpOrigin::kWritten;
+  if (has_log_directory_) watch_.Begin();
   if (keeps_record && stored != record_) HF_TRY_STATUS(WriteOrRemoveRecord());
   if (is_known_ && has_log_directory_) aof::StampDump(files, RecordPath(), paths.dump);
   return {};
@@ -145,6 +135,7 @@ Status DumpFile::BeginRecord() {
   const MutexLock lock(mutex_);
   if (has_log_directory_) return {};
   has_log_directory_ = true;
+  watch_.Begin();
   if (record_.empty() && !core_.config().Bool("redis-compatible")) return {};
   return WriteOrRemoveRecord();
 }
@@ -199,7 +190,9 @@ Status DumpFile::Install(const Paths& paths) {
     HF_TRY_STATUS(SetAsideEntry(core_, paths.name, "a save has written a newer file"));
   HF_TRY_STATUS(files.Rename(paths.complete, paths.dump));
   is_known_ = true;
+  is_own_ = true;
   HF_TRY_STATUS(files.SyncDirectory(paths.directory));
+  static_cast<void>(files.Unlink(paths.outdated));
   if (old != fresh) record_.erase(old);
   // Other entries describe files under an earlier `dbfilename`, or files that were moved away.
   if (record_.size() > 1) {
@@ -217,14 +210,22 @@ bool DumpFile::HasKnownFile() {
   return aof::IsKnownDump(record_, found);
 }
 
-Status DumpFile::Retire() {
+// A file of the store's own gets a fixed name, or else a job that runs SAVE would fill the disk.
+Status DumpFile::Retire(std::string_view reason) {
+  FileSystem& files = core_.file_system();
   const Paths paths = CurrentPaths();
-  const std::string found = HF_TRY(aof::FingerprintDump(core_.file_system(), paths.dump));
+  const std::string found = HF_TRY(aof::FingerprintDump(files, paths.dump));
+  const auto rename_own_file = [&]() -> Status {
+    HF_TRY_STATUS(files.Rename(paths.dump, paths.outdated));
+    core_.Report(LogLevel::kWarning, fmt::format("{} has been renamed to {}, because {}",
+                                                 paths.dump, paths.outdated, reason));
+    return files.SyncDirectory(paths.directory);
+  };
   const MutexLock lock(mutex_);
   if (aof::IsKnownDump(record_, found)) {
-    Status moved = SetAsideEntry(core_, paths.name,
-                                 "it is out of date: SAVE and BGSAVE write it only with "
-                                 "'save-writes-rdb yes' or 'redis-compatible yes'");
+    Status moved = record_[found] == aof::DumpOrigin::kWritten
+                       ? rename_own_file()
+                       : SetAsideEntry(core_, paths.name, reason);
     if (!moved) {
       moved.error().message +=
           ". The data itself has been saved. If the file is mounted, mount it outside of 'dir', "
@@ -235,6 +236,7 @@ Status DumpFile::Retire() {
     static_cast<void>(WriteRecord());
   }
   is_known_ = false;
+  is_own_ = false;
   return {};
 }
 

@@ -9,9 +9,13 @@
 
 #include <atomic>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "aof/read/dump_record.h"
+#include "engine/persistence/directory/dump_watch.h"
+#include "engine/persistence/directory/file_users.h"
 #include "engine/support/mutex.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
@@ -23,7 +27,8 @@ class DataDirectory;
 
 class DumpFile {
  public:
-  DumpFile(Core& core, const DataDirectory& directory) : core_(core), directory_(directory) {}
+  DumpFile(Core& core, const DataDirectory& directory)
+      : core_(core), directory_(directory), watch_(core, directory) {}
 
   // Finishes or removes what an interrupted Replace has left. Call it before the data is looked
   // for.
@@ -35,13 +40,19 @@ class DumpFile {
 
   // `fill` writes the new contents to an empty file.
   Status Replace(const std::function<Status(File&)>& fill) HF_EXCLUDES(mutex_);
-  // Sets a known file aside. The store's own files must hold the data durably.
-  Status Retire() HF_EXCLUDES(mutex_);
+  // Sets a known file aside. The store's own files must hold its data durably. `reason` follows
+  // the word "because".
+  Status Retire(std::string_view reason) HF_EXCLUDES(mutex_);
 
   // Looks at the file, and returns whether the store has adopted or written it.
   bool HasKnownFile() HF_EXCLUDES(mutex_);
   // Whether the file that was last seen is one that the store has adopted or written.
   bool is_known() const { return is_known_.load(); }
+  // Whether the store has written that file.
+  bool is_own() const { return is_own_.load(); }
+  // Whether the store has loaded its own files, which may be newer than the RDB file.
+  bool had_own_data() const { return had_own_data_; }
+  DumpWatch& watch() { return watch_; }
 
  private:
   struct Paths;
@@ -57,6 +68,9 @@ class DumpFile {
   const DataDirectory& directory_;
   bool had_own_data_ = false;
   std::atomic<bool> is_known_{false};
+  std::atomic<bool> is_own_{false};
+  DumpWatch watch_;
+  std::optional<NameClaim> claim_;
 
   Mutex mutex_;
   aof::DumpRecord record_ HF_GUARDED_BY(mutex_);

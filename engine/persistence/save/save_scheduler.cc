@@ -26,11 +26,6 @@ constexpr auto kMaintenancePollInterval = std::chrono::milliseconds(100);
 constexpr auto kIdlePollInterval = std::chrono::seconds(1);
 constexpr char kClosing[] = "ERR the store is closing";
 
-// The backup job of a Redis deployment must not make a mistake permanent.
-bool SavesKeepHistory(const config::Config& config) {
-  return config.Bool("redis-compatible") && !config.IsSet("history-keep");
-}
-
 // Whether such a save only keeps the log short or the disk in order, so that nobody wants its data.
 bool IsRoutine(SaveOrigin origin) {
   return origin == SaveOrigin::kRule || origin == SaveOrigin::kLogLength ||
@@ -230,17 +225,12 @@ void SaveScheduler::RunSave(SaveOptions options) {
   Result<std::unique_ptr<BackgroundRewrite>> made = MakeSave(options);
   std::unique_ptr<BackgroundRewrite> save = made ? std::move(*made) : nullptr;
   SaveOrigin origin = SaveOrigin::kServer;
-  bool releases_history = false;
   {
     const MutexLock lock(mutex_);
     HF_CHECK(busy_ && !opening_log_ && current_save_ == nullptr);
     save_requested_ = false;
     std::swap(origin, requested_by_);
     keeps_all_values = std::exchange(keeps_all_values_, false) || !IsRoutine(origin);
-    // SHUTDOWN SAVE writes the RDB file as a client's save does, but a stop keeps the history.
-    releases_history = origin >= SaveOrigin::kClientRewrite &&
-                       policy_.save_at_stop() != SaveAtStop::kYes &&
-                       (origin != SaveOrigin::kClientSave || !SavesKeepHistory(core_.config()));
     current_save_ = save.get();
     ++saves_begun_;
     if (directory_.has_tier()) {
@@ -250,7 +240,7 @@ void SaveScheduler::RunSave(SaveOptions options) {
     }
     policy_.RecordStart();
   }
-  disk_guard_->limit().meter().history().PrepareSave(releases_history);
+  disk_guard_->limit().meter().history().PrepareSave();
   core_.Report(LogLevel::kNotice,
                fmt::format("{} started ({})", runner_.Name(), SaveOriginName(origin)));
   const int64_t started_ms = core_.clock().MonotonicMs();
@@ -258,8 +248,7 @@ void SaveScheduler::RunSave(SaveOptions options) {
       made ? runner_.Run(*save, options) : std::unexpected(made.error());
   if (!directory_.has_tier()) core_.log().congested().store(false, std::memory_order_relaxed);
   if (outcome && *outcome == RewriteOutcome::kDone) disk_guard_->limit().NoteSnapshot();
-  // Such a save promises that no file has the values that were deleted before it.
-  if (releases_history) disk_guard_->limit().meter().history().remover().Wait();
+  disk_guard_->limit().meter().history().FinishSave();
   const SaveSize size = save != nullptr ? save->size() : SaveSize();
   const std::string summary =
       fmt::format("{} keys, {} bytes, {:.2f} seconds", size.keys, size.bytes,
@@ -485,6 +474,11 @@ bool SaveScheduler::MayHaveUnloggedChanges() const {
 void SaveScheduler::SetSaveAtStop(SaveAtStop mode) {
   const MutexLock lock(mutex_);
   policy_.SetSaveAtStop(mode);
+}
+
+SaveAtStop SaveScheduler::save_at_stop() const {
+  const MutexLock lock(mutex_);
+  return policy_.save_at_stop();
 }
 
 // The caller has paused writes, but a write that was admitted earlier may still land after the

@@ -111,6 +111,7 @@ class SaveScheduler {
   // Whether there may be changes that only a save can persist, because no complete log has them.
   bool MayHaveUnloggedChanges() const HF_EXCLUDES(mutex_);
   void SetSaveAtStop(SaveAtStop mode) HF_EXCLUDES(mutex_);
+  SaveAtStop save_at_stop() const HF_EXCLUDES(mutex_);
   // Saves until a stop would lose nothing. Returns false if a save fails.
   bool SaveUnloggedChanges() HF_EXCLUDES(mutex_);
   // Makes the threads that wait for a save, or copy a backup, give up soon.

@@ -7,6 +7,7 @@
 #include "aof/format/manifest.h"
 #include "aof/read/log_recovery.h"
 #include "engine/commands/cluster_node.h"
+#include "engine/persistence/directory/unread_data.h"
 #include "engine/support/whole_file.h"
 #include "holdfast/logger.h"
 #include "server/cluster/files/node_directory.h"
@@ -89,7 +90,8 @@ Status RequireEmptyDirectory(const StoreParts& parts) {
     return MakeError(ErrorCode::kBusy,
                      fmt::format("another process has made {} a node's meanwhile", directory));
   }
-  if (!HF_TRY(DirectoryHasData(parts))) return {};
+  if (!HF_TRY(DirectoryHasData(parts)))
+    return RefuseLogsOfOtherNames(*parts.file_system, *parts.config);
   return MakeError(ErrorCode::kInvalidArgument,
                    fmt::format("{} holds the data of a standalone store, but cluster-initial-group "
                                "needs an empty directory. Empty it, or begin a new cluster with "

@@ -168,19 +168,29 @@ TEST(FailedStart, AMovedFileBesideNewerDataIsReported) {
   EXPECT_THAT(AfterStart(disk, kAskForBoth), StartsWith("refused: "));
 }
 
-TEST(FailedStart, AnEmptyStartNamesDataThatItDoesNotRead) {
-  const Settings others[] = {
-      {{"appendfilename", "other.aof"}}, {{"appenddirname", "other"}}, kNoLog};
+TEST(FailedStart, AnEmptyStartBesideDataIsRefused) {
+  const Settings others[] = {{{"appendfilename", "other.aof"}}, {{"appenddirname", "other"}}};
   for (const Settings& settings : others) {
     sim::SimulatedFileSystem disk;
     ASSERT_EQ(AfterStart(disk, "SET a 1"), "OK");
-    RecordingLogger logger;
-    Options options = OptionsOn(disk, settings);
-    options.logger = &logger;
-    ASSERT_TRUE(Db::Open(options));
-    EXPECT_THAT(logger.lines(), HasSubstr("appendonlydir/appendonly.aof.manifest is not read"));
+    const FileContents files = ContentsOf(disk);
+    const std::string refusal = AfterStart(disk, "GET a", settings);
+    EXPECT_THAT(refusal, StartsWith("refused: "));
+    EXPECT_THAT(refusal, HasSubstr("appendonlydir/appendonly.aof.manifest is not read"));
+    EXPECT_EQ(ContentsOf(disk), files);
     EXPECT_EQ(AfterStart(disk, "GET a"), "1");
   }
+}
+
+TEST(FailedStart, AStoreWithoutPersistenceNamesDataThatItDoesNotRead) {
+  sim::SimulatedFileSystem disk;
+  ASSERT_EQ(AfterStart(disk, "SET a 1"), "OK");
+  RecordingLogger logger;
+  Options options = OptionsOn(disk, kNoLog);
+  options.logger = &logger;
+  ASSERT_TRUE(Db::Open(options));
+  EXPECT_THAT(logger.lines(), HasSubstr("appendonlydir/appendonly.aof.manifest is not read"));
+  EXPECT_EQ(AfterStart(disk, "GET a"), "1");
 }
 
 // The old file stays the data set until the new log is complete.

@@ -22,7 +22,7 @@ from harness.server_process import ServerProcess
 from saving import save
 
 FLAGS = ["--enable-debug-command", "yes", "--warmup", "no", "--save", "",
-         "--max-replay-time", 600000]
+         "--max-replay-time", 600000, "--history-keep", 0]
 KEYS = 1500
 DAMAGED = "IOERR the key is damaged"
 FAMILIES = {"rows": b"holdfast.rows", "pieces": b"holdfast.pieces", "chunks": b"chunks",

@@ -224,7 +224,8 @@ def case_peak(binary, folder):
 
 
 def case_compact(binary, folder):
-    with start(binary, folder, [], limit=0) as server, server.connect(timeout_s=60) as client:
+    with start(binary, folder, ["--history-keep", 0], limit=0) as server, \
+            server.connect(timeout_s=60) as client:
         def files():
             stats = [os.lstat(os.path.join(where, name)) for where, _, names in os.walk(folder)
                      for name in names if name.endswith(".sst") and "checkpoint" in where]

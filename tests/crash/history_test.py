@@ -281,12 +281,13 @@ def case_a_time_without_later_writes(binary, folder):
             store.expect_export(mark)
 
 
-def case_it_keeps_no_values_that_were_deleted_before_a_save(binary, folder):
-    with Store(binary, folder) as store:
+def case_it_keeps_no_values_that_were_deleted_before_it_began(binary, folder):
+    with Store(binary, folder, "--history-keep", 0) as store:
         store.write("key", 24_000)
         store.must("SAVE")
         store.must("DEL", *("key:%d" % number for number in range(1, 1200)))
         store.must("SAVE")
+        store.must("CONFIG", "SET", "history-keep", 3600)
         eventually("the idle server frees their space", lambda: (
             store.field("cold_disk_bytes") < MEGABYTE and store.field("disk_bytes") < 4 * MEGABYTE),
             PATIENCE_S)

@@ -37,7 +37,7 @@ from saving import save
 from table_blocks import blocks_of
 
 FLAGS = ["--appendonly", "yes", "--save", "", "--databases", "24", "--max-replay-time", "600000",
-         "--enable-debug-command", "yes"]
+         "--enable-debug-command", "yes", "--history-keep", "0"]
 DATABASES = (0, 1, 20)
 LATER_MS = 4102444800000
 LIBRARY = "#!lua name=kept\nredis.register_function('one', function() return 1 end)"

@@ -95,6 +95,7 @@ def case_overwrites_free_their_space(options, folder):
 
 def expect_empty_disk(store, why):
     await_tier_below(store, MEGABYTE, why)
+    store.must("CONFIG", "SET", "history-keep", 0)
     save(store.client)
     eventually("a snapshot frees the other files after " + why,
                lambda: store.table_bytes() < MEGABYTE, PATIENCE_S, longest_pause_s=0.2)

@@ -120,7 +120,8 @@ def case_stale_value(fixture):
 def case_user_data_in_a_dictionary(fixture):
     folder = fixture.server.process.folder
     invariants.check_dictionaries_retire(fixture.server, folder)
-    checkpoint, = glob.glob(os.path.join(folder, "appendonlydir", "*.checkpoint"))
+    checkpoint = max(glob.glob(os.path.join(folder, "appendonlydir", "*.checkpoint")),
+                     key=lambda path: int(path.split(".")[-2]))
     with open(os.path.join(checkpoint, "DICTIONARIES-2"), "ab") as file:
         file.write(MARKER)
     expect_finding("dictionary", lambda: invariants.check_no_marker(folder))

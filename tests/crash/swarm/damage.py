@@ -141,11 +141,15 @@ def _start_again(life, rng, history, fault, on_disk):
 
 
 def _require_recovery(life):
-    """Snapshots replace the damaged checkpoints and logs, so that aof-check finds nothing then."""
+    """Snapshots replace the damaged checkpoints and logs, so that aof-check finds nothing then.
+    The history would keep them."""
+    _, history_keep = life.server.must("CONFIG", "GET", "history-keep")
+    life.server.must("CONFIG", "SET", "history-keep", 0)
     require_service(life, "damage")
     for _ in range(life.server.configuration.get("snapshot-keep", 1) - 1):
         require_snapshot(life, "damage")
     directory.check_sound(life.server, life.data_path)
+    life.server.must("CONFIG", "SET", "history-keep", history_keep)
 
 
 def damage_while_stopped(life, rng):

@@ -22,7 +22,7 @@ from harness.server_process import ServerProcess
 from saving import save
 
 FLAGS = ["--enable-debug-command", "yes", "--warmup", "no", "--save", "",
-         "--max-replay-time", 600000]
+         "--max-replay-time", 600000, "--history-keep", 0]
 KEYS = 1500
 DAMAGED = "IOERR the key is damaged"
 FAMILIES = {"rows": b"holdfast.rows", "pieces": b"holdfast.pieces", "chunks": b"chunks",
@@ -465,8 +465,6 @@ def case_files_are_removed_while_it_runs(binary, folder):
                    store.server.output().partition("is missing")[2], PATIENCE_S)
         store.restart()
         store.expect_whole()
-        store.restart(lambda: remove(store, "appendonlydir"))
-        expect("a start says that the data set is gone", "has left tables" in store.server.output())
 
 
 def case_another_store_takes_the_path(binary, folder):

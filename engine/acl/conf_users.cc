@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/acl/default_password.h"
+#include "engine/acl/environment_password.h"
 #include "engine/acl/read_back.h"
 #include "engine/acl/words.h"
 #include "engine/config/conf_line.h"
@@ -60,7 +61,7 @@ std::vector<Users::UserRef> UsersThatNeedLines(const Users& users, const config:
   if (const std::string password = config.Text("requirepass"); !password.empty())
     static_cast<void>(usual.Apply('>' + password));
   if (all.size() == 1 && all[0]->Rules() == usual.Rules()) return {};
-  return all;
+  return WithoutEnvironmentPassword(std::move(all), config);
 }
 
 // CONFIG REWRITE does not change included files, and a user may be defined only once. So a user of

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/acl/environment_password.h"
+
 namespace holdfast::acl {
 namespace {
 
@@ -23,6 +25,7 @@ User WithRules(User user, const UserEntry& entry) {
 }  // namespace
 
 Users::Outcome LoadWithRequirepass(Users& users, std::span<UserEntry> entries, LoadMode mode) {
+  RestoreEnvironmentPassword(users, entries);
   StoredPasswords stored;
   if (const auto entry = std::ranges::find(entries, kDefaultUser, &UserEntry::name);
       entry != entries.end()) {

@@ -47,16 +47,18 @@ void Begin(Session& session, const Users& users) {
   }
 }
 
-bool AcceptsLogin(const User& user, std::string_view password,
+bool AcceptsLogin(const Users& users, const User& user, std::string_view password,
                   const std::optional<std::vector<std::string>>& certificate_names) {
   const bool is_foreign =
       certificate_names && std::ranges::count(*certificate_names, user.name()) == 0;
-  return user.Accepts(password) && (user.needs_password() || !is_foreign);
+  const bool checks_password =
+      user.needs_password() || (user.name() == kDefaultUser && users.UsesOwnLogin());
+  return users.Accepts(user, password) && (checks_password || !is_foreign);
 }
 
 bool LogIn(Session& session, const Users& users, std::string_view name, std::string_view password) {
   return LogInIf(session, users, name, [&](const User& user) {
-    return AcceptsLogin(user, password, session.certificate_names);
+    return AcceptsLogin(users, user, password, session.certificate_names);
   });
 }
 

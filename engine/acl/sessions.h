@@ -27,7 +27,7 @@ inline bool MustLogIn(const commands::Session& session, const Users& users) {
 void Begin(commands::Session& session, const Users& users);
 // Returns whether the password lets a client log in as `user`. If the client's certificate decides
 // its user, it cannot become another user that has nopass, such as the open default user.
-bool AcceptsLogin(const User& user, std::string_view password,
+bool AcceptsLogin(const Users& users, const User& user, std::string_view password,
                   const std::optional<std::vector<std::string>>& certificate_names);
 // False: wrong name or password, or the user is disabled. The session stays what it was.
 bool LogIn(commands::Session& session, const Users& users, std::string_view name,

@@ -8,6 +8,7 @@
 
 #include "engine/acl/conf_users.h"
 #include "engine/acl/default_password.h"
+#include "engine/acl/environment_password.h"
 #include "engine/acl/read_back.h"
 #include "engine/acl/user_lines.h"
 #include "engine/acl/user_records.h"
@@ -112,7 +113,8 @@ Users::Outcome LoadUsers(Users& users, const config::Config& config, const UserF
 
 Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem& files) {
   const std::string path = config.Path("aclfile");
-  const std::vector<Users::UserRef> all = users.All();
+  const std::vector<Users::UserRef> live = users.All();
+  const std::vector<Users::UserRef> all = WithoutEnvironmentPassword(live, config);
   for (const Users::UserRef& user : all) {
     if (!ReadsBack(users, *user)) return std::unexpected(WhyNotReadBack(users, *user));
   }
@@ -128,7 +130,7 @@ Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem&
   if (auto readable = CheckReadable(users, config, all, text); !readable) return readable;
   if (auto saved = config::ReplaceFile(files, path, text); !saved)
     return std::unexpected(saved.error().message);
-  const auto saved_default = std::ranges::find(all, kDefaultUser, &User::name);
+  const auto saved_default = std::ranges::find(live, kDefaultUser, &User::name);
   users.set_stored_passwords({.hashes = (*saved_default)->password_hashes()});
   return {};
 }

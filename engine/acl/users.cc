@@ -10,6 +10,13 @@
 #include "holdfast/check.h"
 
 namespace holdfast::acl {
+namespace {
+
+bool IsOpenDefaultUser(const User& user) {
+  return user.name() == kDefaultUser && user.enabled() && !user.needs_password();
+}
+
+}  // namespace
 
 Users::Users(const commands::CommandTable& table) : table_(table) { Put(User::Default(table)); }
 
@@ -26,7 +33,7 @@ void Users::Publish() {
   const auto found = users_.find(kDefaultUser);
   HF_CHECK(found != users_.end());
   const User& user = *found->second;
-  login_needed_.store(!user.enabled() || user.needs_password(), std::memory_order_release);
+  login_needed_.store(!IsOpenDefaultUser(user) || own_login_, std::memory_order_release);
   generation_.fetch_add(1, std::memory_order_acq_rel);
 }
 
@@ -69,6 +76,27 @@ Users::Outcome Users::Change(std::string_view name, std::span<const std::string_
   Put(std::move(user));
   Publish();
   return {};
+}
+
+void Users::SetOwnLogin(std::span<const std::string> rules) {
+  const std::lock_guard lock(mutex_);
+  own_login_.reset();
+  if (!rules.empty()) {
+    User& login = own_login_.emplace(NewUser(kDefaultUser));
+    for (const std::string& rule : rules) HF_CHECK(login.Apply(rule) == RuleError::kNone);
+  }
+  Publish();
+}
+
+bool Users::UsesOwnLogin() const {
+  const std::lock_guard lock(mutex_);
+  return own_login_ && IsOpenDefaultUser(*users_.find(kDefaultUser)->second);
+}
+
+bool Users::Accepts(const User& user, std::string_view password) const {
+  if (!IsOpenDefaultUser(user)) return user.Accepts(password);
+  const std::lock_guard lock(mutex_);
+  return !own_login_ || own_login_->Accepts(password);
 }
 
 void Users::FollowCommands() {

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -76,6 +77,14 @@ class Users {
   // Loads all entries, or changes nothing if one of them is invalid.
   Outcome Load(std::span<const UserEntry> entries, LoadMode mode);
 
+  // A node of a cluster calls this with the login rules of its own configuration, or with none.
+  // They decide who may log in as the default user while that user would admit everybody. They are
+  // no part of that user, so they are never listed, saved or shared.
+  void SetOwnLogin(std::span<const std::string> rules);
+  bool UsesOwnLogin() const;
+  // Returns whether the password logs a client in as this user.
+  bool Accepts(const User& user, std::string_view password) const;
+
   // Recomputes each user's permissions from its rules after commands were added or removed.
   void FollowCommands();
 
@@ -114,6 +123,7 @@ class Users {
   StoredPasswords stored_passwords_;
   std::atomic<size_t> commands_at_start_{SIZE_MAX};
   DenialLog denials_;
+  std::optional<User> own_login_;  // It is guarded by mutex_.
 };
 
 }  // namespace holdfast::acl

@@ -582,8 +582,8 @@ inline constexpr ConfigRow kRows[] = {
     Int("cluster-stall-timeout-ms", "", 0, INT_MAX, 10000, 0,
         "A leader whose disk or script has held up its clients for this long hands over to "
         "another node. 0 means never."),
-    Bool("cluster-allow-replicaof-with-data", "", true, 0,
-         "Let REPLICAOF replace the data of a cluster that has keys."),
+    Bool("cluster-allow-replicaof-with-data", "", false, 0,
+         "Let REPLICAOF replace the keys and functions of a cluster that follows no primary."),
     Memory("cluster-log-retention", "", 0, int64_t{1} << 30, 0,
            "The most log that a node keeps from before its newest snapshot for members that are "
            "behind. A member that needs more receives a snapshot."),

@@ -201,12 +201,9 @@ LossSentence DescribeHistory(const Config& config, StoreTraits /*traits*/) {
   const std::string seconds = setting.substr(0, setting.find(' '));
   if (seconds == "0")
     return UnusualLoss("history-keep is 0, so no history is kept for undoing a mistake", 2);
-  const bool survives_saves = setting.ends_with("always") ||
-                              (config.Bool("redis-compatible") && !config.IsSet("history-keep"));
-  return {fmt::format("history-keep is {}, so the history goes back at most {} seconds, and SAVE "
-                      "and BGSAVE {} it",
-                      setting, seconds, survives_saves ? "keep" : "erase"),
-          survives_saves ? 0 : 1};
+  return {fmt::format("history-keep is {}, so the history goes back at most {} seconds", setting,
+                      seconds),
+          0};
 }
 
 LossSentence DescribeKeptSnapshots(const Config& config, StoreTraits /*traits*/) {

@@ -61,7 +61,8 @@ UserRef LogInWithPassword(Store& store, const Peer& peer, std::string_view autho
   if (!credentials) return nullptr;
   if (credentials->user.empty()) credentials->user = acl::kDefaultUser;
   UserRef user = store.core().users().Find(credentials->user);
-  if (user != nullptr && acl::AcceptsLogin(*user, credentials->password, peer.certificate_users))
+  if (user != nullptr &&
+      acl::AcceptsLogin(store.core().users(), *user, credentials->password, peer.certificate_users))
     return user;
   LogDenial(store, peer,
             {.reason = acl::Denied::kAuthentication, .object = "AUTH", .user = credentials->user});
@@ -104,7 +105,7 @@ std::expected<Permissions, Response> Authorize(Store& store, const Request& requ
   const bool is_anonymous = !has_password && !peer.certificate_users;
   if (is_anonymous) {
     user = users.Default();
-    if (!user->enabled() || user->needs_password()) return LoginRequired();
+    if (users.LoginNeeded()) return LoginRequired();
   }
   if (user == nullptr) return LoginRequired();
   const commands::CommandTable& table = users.table();

@@ -115,8 +115,7 @@ def case_changes_of_derived_defaults(binary, folder):
         expect_reports(server, [
             ("maxmemory-policy allkeys-adaptive", "#", "max-disk-policy is not set"),
             ("maxmemory-policy volatile-lru", "#", "cold keys with a TTL are deleted"),
-            ("eviction-action spill", "*", "max-disk-policy is refuse"),
-            ("history-keep 3600", "#", "SAVE and BGSAVE erase")])
+            ("eviction-action spill", "*", "max-disk-policy is refuse")])
 
 
 def case_start_reports_what_can_be_lost(binary, folder):

@@ -111,10 +111,15 @@ def all_types(prefix, items):
 def release_files(server):
     """Makes the server replace its base or checkpoint and its log, and delete the old files."""
     old = set(Path(server.folder).glob("appendonlydir/appendonly.aof.[0-9]*"))
+    has_history = server.binary != REDIS_SERVER
+    if has_history:
+        send(server, ("CONFIG", "SET", "history-keep", 0))
     send(server, ("BGREWRITEAOF",))
     eventually("the old files are gone", lambda: not any(path.exists() for path in old)
                and not re.search(rb"(save|rewrite)_in_progress:1", send(server, ("INFO",))[0]),
                PATIENCE_S)
+    if has_history:
+        send(server, ("CONFIG", "SET", "history-keep", 3600))
 
 
 def make_mistake(server):

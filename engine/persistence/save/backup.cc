@@ -18,6 +18,7 @@
 #include "engine/keyspace/locked_shards.h"
 #include "engine/persistence/directory/data_directory.h"
 #include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/directory/temporary_places.h"
 #include "engine/persistence/disk/disk_limit.h"
 #include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/save/base_writer.h"
@@ -124,7 +125,7 @@ Status Backup::CheckTarget(const std::string& target) const {
   // A start removes files that it does not know from the data directory.
   if (!core_.in_memory() && directory_.Contains(target))
     return invalid("ERR BACKUP TO: the target is in the data directory itself");
-  return {};
+  return RefuseTemporaryBackup(core_.parts(), target);
 }
 
 // The links take no space at first, but they keep every table that the store replaces later.

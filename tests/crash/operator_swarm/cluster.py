@@ -21,7 +21,8 @@ SHARED = {
     "cluster-redirect": ("forward", "forward", "moved"),
     "cluster-log-retention": ("1gb", 0),
 }
-EVERY_NODE = {**FIXED, "cluster-leader-wait-ms": LEADER_WAIT_MS, "max-staleness-ms": 1000}
+EVERY_NODE = {**FIXED, "cluster-leader-wait-ms": LEADER_WAIT_MS, "max-staleness-ms": 1000,
+              "cluster-allow-replicaof-with-data": "yes"}
 
 
 class RaftCluster(Deployment):
@@ -37,7 +38,7 @@ class RaftCluster(Deployment):
         self.password = 0  # At level 2, a user gets a new password before each operation.
 
     def start(self):
-        self.nodes = Cluster(self.options.server, self.folder, size=0, names=SIZE)
+        self.nodes = Cluster(self.options.server, self.folder, size=0, names=SIZE, level=1)
         shared = {name: self.rng.choice(values) for name, values in SHARED.items()}
         for name in self.nodes.unused_names:
             parameters = {**EVERY_NODE, **shared, **self.rng.choice(MEMORY)}

@@ -94,11 +94,14 @@ void HideFromProcessList(std::span<const std::string_view> secrets) {
 
 // Returns the exit status if the program ends here.
 std::optional<int> ApplyEnvironment(Config& config) {
-  if (const auto applied = holdfast::server::ApplyPasswordVariables(config); !applied) {
+  const bool is_in_image = holdfast::server::RunsInContainerImage();
+  holdfast::Status applied = holdfast::server::ApplyPasswordVariables(config);
+  if (applied && is_in_image) applied = holdfast::server::RefusePasswordOfOtherImage(config);
+  if (!applied) {
     fmt::print(stderr, "{} {}\n", Product(), applied.error().message);
     return 1;
   }
-  if (holdfast::server::RunsInContainerImage()) holdfast::server::ApplyContainerSettings(config);
+  if (is_in_image) holdfast::server::ApplyContainerSettings(config);
   return std::nullopt;
 }
 

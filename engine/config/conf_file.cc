@@ -119,7 +119,7 @@ std::string_view ValueAdvice(std::span<const std::string> values, bool is_option
   if (values.empty() || (is_option && values[0].starts_with("--"))) return "; the value is missing";
   if (values.size() < 2) return {};
   if (values[1].find_first_of("kKmMgGtT") == 0 &&
-      ParseMemory(values[0] + values[1], ConfigRule::kTerabytes))
+      ParseMemory(values[0] + values[1], ConfigRule::kDiskLimit))
     return "; write a size without a space before its unit";
   const auto begins_comment = [](const std::string& word) {
     return word.starts_with('#') || word.starts_with(';') || word.starts_with("//");

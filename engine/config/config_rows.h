@@ -56,7 +56,7 @@ enum class ConfigRule : uint8_t {
   kOfMachine,  // a percentage is of the machine's memory
   kPaths,      // without white space
   kPathPairs,
-  kTerabytes,    // The units t and tb are allowed too.
+  kDiskLimit,    // The units t and tb are allowed too, and a size below 1 MB is not.
   kProbability,  // The text is a number above 0 and below 1.
   kVersion,      // The text has three numbers, as in 7.4.0.
 };
@@ -298,7 +298,7 @@ inline constexpr ConfigRow kRows[] = {
          ConfigRule::kFileName),
     Bool("save-writes-rdb", "", false, kKeptIfSet,
          "SAVE, BGSAVE and SHUTDOWN SAVE also write all data to `dbfilename`. With "
-         "`redis-compatible` the default is `yes`."),
+         "`redis-compatible` the default is `yes`, and `save` rules renew that file."),
     Text("import", "", "", kImmutable,
          "A dump.rdb, AOF, checkpoint or data directory to load at startup. `dir` must not contain "
          "a data set yet."),
@@ -319,11 +319,8 @@ inline constexpr ConfigRow kRows[] = {
          "Refuse writes after a snapshot has failed, if `save` is not empty."),
     Int("snapshot-keep", "", 1, 10000, 1, 0, "Number of checkpoints to keep for restoring."),
     List("history-keep", "", "3600", kKeptIfSet, ConfigRule::kHistoryKeep,
-         "Seconds of history that automatic snapshots and AOF rewrites keep for restoring, if the "
-         "disk has room. With `always` after the number, a client's SAVE, BGSAVE, BGREWRITEAOF or "
-         "COMPACT keeps it too. 0 keeps none. With `redis-compatible`, SAVE and BGSAVE keep it "
-         "unless "
-         "you set this parameter."),
+         "Seconds of history that snapshots and AOF rewrites keep for restoring, if the disk has "
+         "room. 0 keeps none. The word `always` after the number is accepted, and has no effect."),
     // Memory and the cold tier
     Scalar("maxmemory", ConfigKind::kMemoryOrPercent, ConfigRule::kOfMachine, -100, LLONG_MAX, 0,
            {}, kKeptIfSet,
@@ -351,8 +348,9 @@ inline constexpr ConfigRow kRows[] = {
          "ratio to expect with more or less memory or disk space, and under other policies."),
     Memory("max-disk", "", 0, 0, 0,
            "Maximum disk space for the AOF, the snapshots and the cold tier. Above it, "
-           "`max-disk-policy` applies. 0 means no limit. The units `t` and `tb` are allowed too.",
-           ConfigRule::kTerabytes),
+           "`max-disk-policy` applies. 0 means no limit, and any other value must be at least 1 MB. "
+           "The units `t` and `tb` are allowed too.",
+           ConfigRule::kDiskLimit),
     Enum("max-disk-policy", "", kMaxDiskPolicyNames, V(MaxDiskPolicy::kRefuse),
          kShared | kKeptIfSet,
          "What happens at `max-disk` or when the volume is full: `refuse` rejects writes that add "
@@ -514,7 +512,7 @@ inline constexpr ConfigRow kRows[] = {
          "Let a full synchronization go on, with a warning, if the disk has no room to keep a "
          "whole copy of the data until the new data is durable."),
     Bool("repl-module-types", "", false, 0,
-         "Send JSON documents and Bloom filters to replicas other than Holdfast and Redis 8. Set "
+         "Send JSON documents and Bloom filters to replicas other than Holdfast. Set "
          "it only if those replicas have loaded the modules for these types."),
     Enum("repl-field-expiry", "", kFieldExpiryNames, 0, 0,
          "The format in which hash fields with an expiry time are sent to a replica that does not "

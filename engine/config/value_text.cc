@@ -69,7 +69,7 @@ Parsed ParseMemoryRow(const ConfigRow& row, std::string_view word) {
   if (!bytes) return Refuse("argument must be a memory value");
   // A cache would delete its keys for such a limit, which is most likely a size without its unit.
   constexpr uint64_t kSmallestDiskLimit = 1'000'000;
-  if (row.rule == ConfigRule::kTerabytes && *bytes > 0 && *bytes < kSmallestDiskLimit) {
+  if (row.rule == ConfigRule::kDiskLimit && *bytes > 0 && *bytes < kSmallestDiskLimit) {
     return Refuse(
         "argument must be 0 or at least 1mb; a number without a unit means bytes, so write 20gb "
         "for 20 GB");
@@ -311,7 +311,7 @@ std::optional<uint64_t> ParseMemory(std::string_view text, ConfigRule rule) {
   const auto* unit = std::ranges::find_if(
       kMemoryUnits, [&](const MemoryUnit& known) { return EqualIgnoringCase(known.name, text); });
   if (unit == std::end(kMemoryUnits) || whole.size() >= kDigitsLimit) return std::nullopt;
-  if (unit->bytes >= kDecimalTerabyte && rule != ConfigRule::kTerabytes) return std::nullopt;
+  if (unit->bytes >= kDecimalTerabyte && rule != ConfigRule::kDiskLimit) return std::nullopt;
   if (whole.empty() && (has_point || unit->needs_digits)) return std::nullopt;
   if (has_point && (fraction.empty() || unit->bytes == 1)) return std::nullopt;
   uint64_t number = 0;  // no digits at all is 0, as in Redis

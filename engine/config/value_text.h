@@ -35,7 +35,7 @@ std::string ValueText(const ConfigRow& row, const Value& value);
 
 // "64mb" -> 67108864. nullopt if it is not a memory value; a sum over 2^64 saturates. Besides
 // Redis's forms it accepts "1.5gb", rounded down to whole bytes, and "1GiB".
-// With ConfigRule::kTerabytes it also accepts the units t, tb and tib.
+// With ConfigRule::kDiskLimit it also accepts the units t, tb and tib.
 std::optional<uint64_t> ParseMemory(std::string_view text, ConfigRule rule = ConfigRule::kNone);
 // If the row takes a size and `words` is none, returns "; " and the forms that work. The replies of
 // CONFIG SET do without it, because they are Redis's.

@@ -70,6 +70,23 @@ Status ApplyPasswordVariables(config::Config& config) {
   return {};
 }
 
+Status RefusePasswordOfOtherImage(const config::Config& config) {
+  if (!config.Text("requirepass").empty() || !config.Text("aclfile").empty() ||
+      !config.directives().users.empty())
+    return {};
+  for (const char* variable :
+       {"REDIS_PASSWORD", "REDIS_PASSWORD_FILE", "VALKEY_PASSWORD", "VALKEY_PASSWORD_FILE",
+        "REDIS_ARGS", "REDIS_EXTRA_FLAGS", "VALKEY_EXTRA_FLAGS"}) {
+    const std::string value = EnvironmentValue(variable);
+    const bool is_password = std::string_view(variable).contains("PASSWORD");
+    if (is_password ? value.empty() : !value.contains("requirepass")) continue;
+    return PasswordError(variable,
+                         "this image does not read it, so the server would have no password; set "
+                         "HOLDFAST_PASSWORD or HOLDFAST_PASSWORD_FILE instead, or unset it");
+  }
+  return {};
+}
+
 void ReportPasswordVariables(Logger& log) {
   for (const char* variable : {kPasswordVariable, kPasswordFileVariable}) {
     if (!EnvironmentValue(variable).empty())

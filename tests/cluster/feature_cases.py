@@ -6,6 +6,7 @@ import os
 import time
 
 from harness.checks import expect
+from harness.disk_limit import exceed_max_disk
 from harness.nodes import STEADY, TRANSIENT, is_error, wait_for
 from harness.server_process import REPOSITORY
 from harness.workload import MEGABYTE, expect_filled, fill, value_of
@@ -127,7 +128,7 @@ def case_only_the_leaders_limits_refuse_a_transaction(stage):
         leader, follower = cluster.leader(), cluster.followers()[0]
         leader.retry("SET", "key", 0)
         try:
-            follower.retry("CONFIG", "SET", "max-disk", 1)
+            exceed_max_disk(follower)
             wait_for("the follower is at its limit",
                      lambda: "max-disk" in str(follower.info().get("raft_problem", "")))
             for limit in 0, 1:

@@ -8,6 +8,7 @@ import types
 
 from harness import skips
 from harness.checks import expect
+from harness.disk_limit import SMALLEST_MAX_DISK, add_ballast, exceed_max_disk
 from harness.faulty_disk import faulty_disk_wrapper
 from harness.nodes import is_error, wait_for
 from harness.small_volume import Neighbour, Skipped, Volume
@@ -152,13 +153,15 @@ def case_a_leader_that_refuses_writes_steps_aside(stage):
     cluster = stage.shared_cluster()
     leader = cluster.leader()
     leader.retry("SET", "key", 1)
-    leader.retry("CONFIG", "SET", "max-disk", 1)
+    exceed_max_disk(leader)
     expect_steps_aside(cluster, leader, "max-disk")
     leader.retry("CONFIG", "SET", "max-disk", 0)
     expect_healthy_again(cluster, leader)
 
     # If all nodes are at the limit, they keep serving, and the operator can still move the leader.
-    with configured(cluster, "max-disk", 1):
+    for node in cluster.nodes:
+        add_ballast(node)
+    with configured(cluster, "max-disk", SMALLEST_MAX_DISK):
         for node in cluster.nodes:
             wait_for("%s is at its limit" % node, lambda: "max-disk" in problem_of(node)
                      and node.info().get("cluster_state") == "ok")

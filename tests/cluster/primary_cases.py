@@ -4,6 +4,7 @@ import os
 import subprocess
 
 from harness.checks import expect
+from harness.disk_limit import exceed_max_disk
 from harness.nodes import STEADY, TRANSIENT, is_error, wait_for
 from harness.replication import (MixedLoad, catch_up, expect_equal, expect_key_outlives_its_time,
                                  follow, info, peer, run, syncs)
@@ -53,7 +54,7 @@ def kill_leader_during_load(cluster):
     leader.retry("SET", "from before", 1)
     # The limit holds the load up after the deletion, so the kill does not depend on timing.
     for node in cluster.nodes:
-        node.must("CONFIG", "SET", "max-disk", 1)
+        exceed_max_disk(node)
     wait_for("the limit applies", lambda: is_error(leader.command("SET", "k", 1), "MAXDISK"))
     with peer(REDIS_SERVER, "--enable-debug-command", "yes") as primary:
         run(primary, "DEBUG", "POPULATE", 5000)

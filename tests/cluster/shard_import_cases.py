@@ -19,6 +19,7 @@ from pathlib import Path
 
 from harness import certificates
 from harness.checks import PATIENCE_S, expect
+from harness.disk_limit import SMALLEST_MAX_DISK, add_ballast
 from harness.groups import key_in, slot_of
 from harness.nodes import CRASH_REPORT, is_error, wait_for
 from harness.replication import knows, peer, run, syncs
@@ -375,7 +376,8 @@ def write_file(stage, name, content):
 
 def fill_disks(group, is_full):
     for node in group.running():
-        node.retry("CONFIG", "SET", "max-disk", int(is_full))
+        add_ballast(node)
+        node.retry("CONFIG", "SET", "max-disk", SMALLEST_MAX_DISK if is_full else 0)
     if is_full:
         wait_for("the limit applies", lambda: is_error(
             group.leader().command("SET", key_in(16000, 16383), 1), "MAXDISK"))

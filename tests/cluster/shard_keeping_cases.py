@@ -91,15 +91,13 @@ def case_the_map_survives_restarts_transfers_backups_and_recovery(stage):
     node.kill()
     for option, name in (("--export-rdb", "export.rdb"), ("--export", "export.aof")):
         path = os.path.join(stage.folder, name)
-        run = subprocess.run([checker_of(node), option, path, node.folder], capture_output=True,
-                             check=True)
+        subprocess.run([checker_of(node), option, path, node.folder], capture_output=True,
+                       check=True)
         with open(path, "rb") as export:
             data = export.read()
         expect("%s has the key but no map" % name,
                STAYING.encode() in data and b"holdfast-map" not in data)
-        expect("%s has no foreign key, or comes with a warning" % name,
-               b"sharded cluster" in run.stderr if option == "--export"
-               else MOVING.encode() not in data)
+        expect("%s has no foreign key" % name, MOVING.encode() not in data)
     subprocess.run([checker_of(node), node.folder], capture_output=True, check=True)
     own, rdb = (os.path.join(stage.folder, name) for name in ("own.aof", "export.rdb"))
     subprocess.run([checker_of(node), "--export", own, rdb],

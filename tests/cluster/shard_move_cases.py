@@ -13,6 +13,7 @@ import threading
 import time
 
 from harness.checks import PATIENCE_S, expect
+from harness.disk_limit import exceed_max_disk
 from harness.groups import SLOTS_PER_SHARD, key_in, map_of, slot_of
 from harness.nodes import NOTHING_RAN, STEADY, is_error, wait_for
 from harness.resp import parse
@@ -342,7 +343,7 @@ def case_move_survives_a_disk_limit_kills_and_cancel(stage):
     pair.cluster.tool("move", MOVING_SLOTS, "b")
     move = pair.await_copying()
     for node in pair.target.nodes:
-        node.must("CONFIG", "SET", "max-disk", 1)
+        exceed_max_disk(node)
     wait_for("the move is given up", lambda: not pair.cluster.map().moves)
     wait_for("the status says why", lambda: re.search(
         "max-disk|room", pair.cluster.tool("status", check=False).stdout))

@@ -27,6 +27,7 @@ from forward_test import (BULK, COPIES, VALUE, expect_output_to_wait_on_leader, 
                           receive, replies, same, setting, wait_until_blocked)
 from harness.cases import ONLY, cases_in, option, run_campaign, run_cases
 from harness.checks import PATIENCE_S, expect
+from harness.disk_limit import SMALLEST_MAX_DISK, add_ballast
 from harness.nodes import STEADY, Cluster, is_error, wait_for
 from harness.resp import encode
 
@@ -196,7 +197,8 @@ def case_leader_refuses_one_transaction_of_a_pipeline(_, leader, follower):
 
 def case_disk_limit_of_a_follower_refuses_no_transaction(_, leader, follower):
     leader.must("SET", "long", VALUE)
-    with follower.connect() as client, setting(follower, "max-disk", 1):
+    add_ballast(follower)
+    with follower.connect() as client, setting(follower, "max-disk", SMALLEST_MAX_DISK):
         wait_for("the follower is at its limit", lambda: follower.info()["raft_problem"])
         same([client.command(*line.split()) for line in ("MULTI", "INCR n", "PING", "EXEC")],
              ["OK", "QUEUED", "QUEUED", [1, "PONG"]])

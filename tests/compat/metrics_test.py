@@ -25,6 +25,7 @@ from harness import skips
 from harness.cases import cases_in, run_suite
 from harness.certificates import Authority, client_context
 from harness.checks import PATIENCE_S, Failed, eventually, expect
+from harness.disk_limit import exceed_max_disk
 from harness.metrics_client import basic, differences, get, parse_metrics, read_info
 from harness.namespaces import NotPermitted, add_address, private_network
 from harness.resp import encode
@@ -361,7 +362,7 @@ def case_replica_that_stands_still(binary, folder):
             primary.connect() as source:
         client.must("REPLICAOF", "127.0.0.1", primary.port)
         eventually("it is ready", lambda: not reason_of(server))
-        client.must("CONFIG", "SET", "max-disk", 1)
+        exceed_max_disk(server)
 
         def stalls():
             source.must("SET", "key", os.urandom(10000))

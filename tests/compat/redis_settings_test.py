@@ -88,7 +88,6 @@ def case_changes_of_what_can_be_lost(binary, folder):
             ("eviction-action drop", "#", "evicted keys are deleted"),
             ("eviction-action spill", "*", "evicted keys move to disk"),
             ("max-disk-policy drop-coldest", "#", "cold keys are deleted"),
-            ("max-disk 20", "#", "max-disk is only 20 bytes"),
             ("max-disk 0 max-disk-policy refuse", "*", "writes that add data are refused"),
             ("maxmemory 100", "#", "without a unit"),
             ("maxmemory 64mb appendfsync no", "#", "durability log-no"),
@@ -120,10 +119,9 @@ def case_changes_of_derived_defaults(binary, folder):
 
 def case_start_reports_what_can_be_lost(binary, folder):
     flags = ("--redis-compatible yes --maxmemory 64mb --maxmemory-policy allkeys-adaptive "
-             "--max-disk 20 --aof-load-corrupt-tail-max-size 1mb --skip-unsupported-types yes")
+             "--aof-load-corrupt-tail-max-size 1mb --skip-unsupported-types yes")
     with ServerProcess(binary, flags.split(), folder) as server:
-        for text in ("max-disk-policy is not set", "max-disk is only 20 bytes", "a start may cut",
-                     "leaves out the keys"):
+        for text in ("max-disk-policy is not set", "a start may cut", "leaves out the keys"):
             expect(f"the start logs '{text}'", text in server.output(1 << 20))
 
 

@@ -184,13 +184,18 @@ def case_umask(binary, folder):
 
 def case_variables_of_other_images(binary, folder):
     password = {"REDIS_PASSWORD": "s3cret"}
-    for variables, words, warned in ((password, [], True), ({}, [], False),
-                                     ({"VALKEY_EXTRA_FLAGS": "--requirepass s3cret"}, [], True),
-                                     (password | {"HOLDFAST_PASSWORD": "s3cret"}, [], False),
-                                     (password, ["--requirepass", "s3cret"], False)):
-        _, output = Image(binary, folder, **variables).run("--version", *words)
-        expect("%s %s gives %s warning: %s" % (variables, words, "a" if warned else "no", output),
-               ("does not read" in output) == warned and "s3cret" not in output)
+    for variables in (password, {"VALKEY_EXTRA_FLAGS": "--requirepass s3cret"}):
+        status, output = Image(binary, folder, **variables).run("--protected-mode", "no")
+        expect("%s stops the start: %s" % (variables, output),
+               status == 1 and "set HOLDFAST_PASSWORD" in output and "s3cret" not in output)
+    # The start gets as far as the unusable directory if the password is in effect.
+    for variables, words in ((password | {"HOLDFAST_PASSWORD": "s3cret"}, []),
+                             (password, ["--requirepass", "s3cret"])):
+        _, output = Image(binary, folder, **variables).run("--dir", "/dev/null/data", *words)
+        expect("%s %s is accepted: %s" % (variables, words, output),
+               "/dev/null/data" in output and "REDIS_PASSWORD" not in output)
+    _, output = Image(binary, folder, REDIS_ARGS="--maxmemory 1gb").run("--version")
+    expect("unread options get a warning: " + output, "does not read REDIS_ARGS" in output)
 
 
 def case_outside_the_image(binary, folder):

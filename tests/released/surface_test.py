@@ -91,7 +91,6 @@ def server_names(binary):
 
 def begin_slow_move(cluster, root):
     """Some fields and metrics appear only with a second group, or during a move."""
-    wait_for("the level rises", lambda: root.tool("upgrade", check=False).returncode == 0)
     root.retry("CONFIG", "SET", "cluster-cross-slot", "refuse", "cluster-move-rate", 10000)
     group = cluster.new_group("other")
     node = group.new_node()

@@ -346,11 +346,12 @@ inline constexpr ConfigRow kRows[] = {
     Bool("cache-advice", "", false, 0,
          "Simulate small caches on a sample of the keys, so that `INFO advice` can show the hit "
          "ratio to expect with more or less memory or disk space, and under other policies."),
-    Memory("max-disk", "", 0, 0, 0,
-           "Maximum disk space for the AOF, the snapshots and the cold tier. Above it, "
-           "`max-disk-policy` applies. 0 means no limit, and any other value must be at least 1 MB. "
-           "The units `t` and `tb` are allowed too.",
-           ConfigRule::kDiskLimit),
+    Memory(
+        "max-disk", "", 0, 0, 0,
+        "Maximum disk space for the AOF, the snapshots and the cold tier. Above it, "
+        "`max-disk-policy` applies. 0 means no limit, and any other value must be at least 1 MB. "
+        "The units `t` and `tb` are allowed too.",
+        ConfigRule::kDiskLimit),
     Enum("max-disk-policy", "", kMaxDiskPolicyNames, V(MaxDiskPolicy::kRefuse),
          kShared | kKeptIfSet,
          "What happens at `max-disk` or when the volume is full: `refuse` rejects writes that add "
@@ -508,9 +509,9 @@ inline constexpr ConfigRow kRows[] = {
            "keeps on disk while it is behind. 0 means half of the free disk space. It also limits "
            "the stream that a primary keeps on disk for each new replica, where 0 means the space "
            "that the store does not need."),
-    Bool("repl-allow-unsafe-sync", "", true, 0,
-         "Let a full synchronization go on, with a warning, if the disk has no room to keep a "
-         "whole copy of the data until the new data is durable."),
+    Bool("repl-allow-unsafe-sync", "", false, 0,
+         "Let a full synchronization go on, with a warning, if the disk has no room for the new "
+         "data, or to keep a whole copy until that is durable."),
     Bool("repl-module-types", "", false, 0,
          "Send JSON documents and Bloom filters to replicas other than Holdfast. Set "
          "it only if those replicas have loaded the modules for these types."),

@@ -262,24 +262,12 @@ LossSentence DescribeUnsupportedTypes(const Config& config, StoreTraits /*traits
       "synchronization leaves out the keys of types that Holdfast lacks");
 }
 
-LossSentence DescribeUnsafeSync(const Config& config, StoreTraits /*traits*/) {
-  if (!config.Bool("repl-allow-unsafe-sync")) {
-    return {
-        "repl-allow-unsafe-sync is no, so a full synchronization is refused if the disk has no "
-        "room for a whole copy of the data"};
-  }
-  return {
-      "repl-allow-unsafe-sync is yes, so a full synchronization that fails on a small disk can "
-      "leave this server empty",
-      1};
-}
-
 // ReportLossChanges must watch every parameter that these functions read.
 constexpr std::array kLossSubjects = {
-    DescribeDurability,    DescribeEviction,         DescribeDiskPolicy,  WarnOfImplicitSpill,
-    WarnOfCacheThatFills,  WarnOfUnusedAdmission,    WarnOfTinyMaxmemory, DescribeHistory,
-    DescribeKeptSnapshots, DescribeFailedSnapshots,  DescribeStopSignals, DescribeTornEnd,
-    DescribeDamagedEnd,    DescribeUnsupportedTypes, DescribeUnsafeSync};
+    DescribeDurability,    DescribeEviction,        DescribeDiskPolicy,  WarnOfImplicitSpill,
+    WarnOfCacheThatFills,  WarnOfUnusedAdmission,   WarnOfTinyMaxmemory, DescribeHistory,
+    DescribeKeptSnapshots, DescribeFailedSnapshots, DescribeStopSignals, DescribeTornEnd,
+    DescribeDamagedEnd,    DescribeUnsupportedTypes};
 
 using LossSentences = std::array<LossSentence, kLossSubjects.size()>;
 
@@ -334,8 +322,7 @@ Subscription ReportLossChanges(Config& config, StoreTraits traits, Logger& logge
        "shutdown-on-sigint",
        "aof-load-truncated",
        "aof-load-corrupt-tail-max-size",
-       "skip-unsupported-types",
-       "repl-allow-unsafe-sync"},
+       "skip-unsupported-types"},
       [traits, &logger, before = DescribeLosses(config, traits)](const Config& now) mutable {
         LossSentences sentences = DescribeLosses(now, traits);
         for (size_t i = 0; i < sentences.size(); ++i)

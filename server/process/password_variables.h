@@ -14,7 +14,8 @@ namespace holdfast::server {
 // Fails if a variable is set, but gives no usable password.
 Status ApplyPasswordVariables(config::Config& config);
 
-// Fails if the server has no password or users, but a variable of another container image gives one.
+// Fails if the server has no password or users, but a variable of another container image gives
+// one.
 Status RefusePasswordOfOtherImage(const config::Config& config);
 
 // Logs which variable is in effect.

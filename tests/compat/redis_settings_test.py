@@ -96,7 +96,6 @@ def case_changes_of_what_can_be_lost(binary, folder):
             ("aof-load-truncated no", "*", "refuses an AOF with an incomplete end"),
             ("aof-load-corrupt-tail-max-size 1mb", "#", "a start may cut"),
             ("skip-unsupported-types yes", "#", "leaves out the keys"),
-            ("repl-allow-unsafe-sync no", "*", "synchronization is refused"),
             ("appendonly no", "#", "durability snapshots ("),
             ("stop-writes-on-bgsave-error no", "#", "while they cannot be saved"),
             ("shutdown-on-sigterm nosave", "#", "such a stop loses"),

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <string>
 
 #include "engine/config/storage_rules.h"
@@ -20,12 +21,15 @@ namespace {
 uint64_t VolumeBytesFor(const IncomingData& data, bool has_tier) {
   constexpr uint64_t kRowBytesPerKey = 8;
   constexpr uint64_t kPartOfLargestTable = 16;
+  constexpr uint64_t kPreallocatedBytes = uint64_t{4} << 20;
+  constexpr uint64_t kPartOfRewrite = 8;  // Its room is reserved by the data's size in memory.
   DiskUsage loaded;
   if (has_tier) {
     loaded.tier = data.rdb_bytes + kRowBytesPerKey * data.keys;
     loaded.largest_table = loaded.tier / kPartOfLargestTable;
   } else {
-    loaded.outside = loaded.pending = data.command_bytes;
+    loaded.outside = data.command_bytes + std::min(data.command_bytes, kPreallocatedBytes);
+    loaded.pending = data.command_bytes + data.command_bytes / kPartOfRewrite;
   }
   const ReservePlan reserve{loaded};
   return loaded.tier + loaded.outside + reserve.Needed() + reserve.Slack();
@@ -63,8 +67,11 @@ Status CheckRoomForLoad(Core& core, StorePersistence& persistence, File& file,
   DiskLimit& limit = persistence.disk_guard().limit();
   const bool has_tier = persistence.directory().has_tier();
   limit.meter().Measure();
-  if (const std::string lack = FindLackOfVolume(limit.meter().usage(), data, has_tier);
-      !lack.empty())
+  DiskUsage usage = limit.meter().usage();
+  // The meter knows only the volumes of the machine's own file system.
+  usage.free =
+      std::min(usage.free, HF_TRY(core.file_system().FreeBytes(core.config().StoreDirectory())));
+  if (const std::string lack = FindLackOfVolume(usage, data, has_tier); !lack.empty())
     return persistence.sync_file().AllowUnsafe(lack, "enlarge the volume", kConsequence);
   const auto max_disk = static_cast<uint64_t>(core.config().Integer("max-disk"));
   if (max_disk == 0 || !data.replaces_data || data.is_ordered) return {};

@@ -219,7 +219,7 @@ def expect_no_data(replica, folder):
     for command in (["GET", "k"], ["DBSIZE"], ["EVAL", "return 1", 0], ["SAVE"],
                     ["BACKUP", "TO", os.path.join(folder, "backup")]):
         expect("%s is refused" % command, "has not received" in str(attempt(replica, *command)))
-    expect("it has no stream", "NOMASTERLINK" in attempt(replica, "PSYNC", "?", -1))
+    expect("it has no stream", attempt(replica, "PSYNC", "?", -1).startswith("LOADING"))
     expect("Sentinel must not promote it", info(replica)["slave_priority"] == "0")
 
 

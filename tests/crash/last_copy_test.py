@@ -112,7 +112,8 @@ def case_the_right_volume_returns(binary, folder):
 
 def case_the_identity_survives(binary, _folder):
     for flags in ([], WITHOUT_LOG, WITHOUT_TIER, WITHOUT_LOG + WITHOUT_TIER):
-        with Primary(binary, flags) as primary, replica_of(binary, fill(primary), *flags) as replica:
+        with Primary(binary, flags) as primary, \
+                replica_of(binary, fill(primary), *flags) as replica:
             await_link(replica)
             cut_off(replica)
             run(primary, "FLUSHALL")

@@ -112,7 +112,8 @@ def case_the_right_volume_returns(binary, folder):
 
 def case_the_identity_survives(binary, _folder):
     for flags in ([], WITHOUT_LOG, WITHOUT_TIER, WITHOUT_LOG + WITHOUT_TIER):
-        with Primary(binary, flags) as primary, replica_of(binary, fill(primary), *flags) as replica:
+        with Primary(binary, flags) as primary, \
+                replica_of(binary, fill(primary), *flags) as replica:
             await_link(replica)
             cut_off(replica)
             run(primary, "FLUSHALL")
@@ -219,7 +220,7 @@ def expect_no_data(replica, folder):
     for command in (["GET", "k"], ["DBSIZE"], ["EVAL", "return 1", 0], ["SAVE"],
                     ["BACKUP", "TO", os.path.join(folder, "backup")]):
         expect("%s is refused" % command, "has not received" in str(attempt(replica, *command)))
-    expect("it has no stream", "NOMASTERLINK" in attempt(replica, "PSYNC", "?", -1))
+    expect("it has no stream", attempt(replica, "PSYNC", "?", -1).startswith("LOADING"))
     expect("Sentinel must not promote it", info(replica)["slave_priority"] == "0")
 
 

@@ -465,6 +465,23 @@ def check_full_disk(binary, volume, flags):
         expect("the next save works", keys_in_dump(dump_of(server)) == {"large", "new"})
 
 
+def check_rule_without_room(binary):
+    volume = Volume("tmpfs", 128)
+    try:
+        with ServerProcess(binary, WITHOUT_RULES, tempfile.mkdtemp(dir=volume.path)) as server:
+            call(server, "CONFIG", "SET", "history-keep", 0)
+            for number in range(16):
+                call(server, "SET", number, os.urandom(MEGABYTE))
+            call(server, "SAVE")
+            Neighbour(volume).fill(left=24 * MEGABYTE)
+            call(server, "CONFIG", "SET", "save", "1 1")
+            eventually("writes go on until the file is set aside", lambda: call(
+                server, "INCR", "counter") and not dump_of(server).exists(), PATIENCE_S)
+            expect("the log says why", "too little room" in server.output())
+    finally:
+        volume.close()
+
+
 def check_full_cache(binary):
     volume = Volume("tmpfs", 48)
     flags = COMPATIBLE + ["--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru"]
@@ -505,6 +522,7 @@ def case_full_disk_and_mounts(binary, folder):
     try:
         check_mounted_file(binary, folder)
         check_full_cache(binary)
+        check_rule_without_room(binary)
         for flags in ([], NO_PERSISTENCE + ["--eviction-action", "drop"]):
             check_full_disk(binary, volume, flags)
     finally:

@@ -83,7 +83,8 @@ def case_other_names_of_the_log(binary, folder):
 def case_dir_is_the_log_directory(binary, folder):
     data = make_store(binary, folder)
     refusal = refusal_of(binary, data / "appendonlydir")
-    expect("the advice loads the data", keys_with(binary, data, advised_settings(refusal)) == {"key"})
+    expect("the advice loads the data",
+           keys_with(binary, data, advised_settings(refusal)) == {"key"})
 
 
 def case_outdated_dump_beside_the_log(binary, folder):

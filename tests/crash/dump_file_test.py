@@ -249,7 +249,7 @@ def case_new_times_bring_no_export_back(binary, folder):
             note = Path(server.folder, "appendonlydir", "appendonly.aof.dumps-seen")
             dump_of(server).write_bytes(export)
             eventually("the file is seen", lambda: f"\n{len(export)}-" in note.read_text())
-            add_keys(server, "new")
+            call(server, "SET", "new", "x" * 1000)  # A stop takes no snapshot of a tiny log.
             call(server, "WAITAOF", 1, 0, 0)
             if ending == "kill":
                 server.kill()

@@ -5,16 +5,15 @@
 // may belong to somebody else, and some volumes have no permissions.
 #pragma once
 
-#include <sys/types.h>
-
+#include <cstdint>
 #include <string>
 
 namespace holdfast {
 
-inline constexpr mode_t kFileMode = 0640;
-inline constexpr mode_t kDirectoryMode = 0750;
-inline constexpr mode_t kSecretFileMode = 0600;
-inline constexpr mode_t kRightsOfOthers = 0007;
+inline constexpr uint32_t kFileMode = 0640;
+inline constexpr uint32_t kDirectoryMode = 0750;
+inline constexpr uint32_t kSecretFileMode = 0600;
+inline constexpr uint32_t kRightsOfOthers = 0007;
 
 // Takes all rights to a regular file or a directory away from other users, if they have any. A
 // directory with the sticky bit is meant to be shared, as /tmp is, and stays as it is. The path may

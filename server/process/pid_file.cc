@@ -1,12 +1,12 @@
 #include "server/process/pid_file.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <fstream>
 #include <iterator>
+#include <string_view>
 
-#include "engine/support/file_modes.h"
+#include "aof/posix_file_system.h"
 
 namespace holdfast::server {
 namespace {
@@ -22,12 +22,12 @@ std::string OwnText() { return std::to_string(::getpid()) + "\n"; }
 
 bool WritePidFile(const std::string& path) {
   if (TextOf(path).find_first_not_of("0123456789 \n") != std::string::npos) return false;
-  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kFileMode);
-  if (file < 0) return false;
-  CloseToOthers(file);
+  const auto file = aof::PosixFileSystem().Open(path, {.write = true, .create = true});
+  if (!file) return false;
+  static_cast<void>((*file)->Truncate(0));  // It fails for /dev/null.
   const std::string text = OwnText();
-  const bool written = ::write(file, text.data(), text.size()) == std::ssize(text);
-  return ::close(file) == 0 && written;
+  const std::string_view parts[] = {text};
+  return (*file)->WriteAt(0, parts).has_value();
 }
 
 void RemovePidFile(const std::string& path) {

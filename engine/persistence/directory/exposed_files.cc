@@ -23,7 +23,8 @@ bool IsEntryOfStore(const config::Config& config, const std::string& name) {
   const std::string dump = config.Text("dbfilename");
   const std::string log = config.Text("appendfilename");
   return name == config.Text("appenddirname") || name == dump || name == log ||
-         name.starts_with("temp-" + dump + ".") || name.starts_with(log + ".") ||
+         name == "holdfast-" + dump + ".lock" || name.starts_with("temp-" + dump + ".") ||
+         name.starts_with(log + ".") ||
          std::ranges::any_of(kExposedNames,
                              [&name](std::string_view each) { return GlobMatch(each, name); });
 }

@@ -18,7 +18,7 @@
 #include "engine/replication/primary_connection.h"
 #include "engine/replication/primary_writer.h"
 #include "engine/replication/spool.h"
-#include "engine/replication/sync_room.h"
+#include "engine/replication/sync_space.h"
 #include "holdfast/result.h"
 
 namespace holdfast {

@@ -1,4 +1,4 @@
-#include "engine/replication/sync_room.h"
+#include "engine/replication/sync_space.h"
 
 #include <fmt/core.h>
 

@@ -6,15 +6,14 @@
 #include <cstddef>
 #include <memory>
 #include <string_view>
-#include <vector>
 
 #include "aof/format/crc32c.h"
 #include "aof/format/manifest.h"
-#include "engine/acl/words.h"
 #include "engine/config/conf_rewrite.h"
 #include "engine/core/core.h"
 #include "engine/core/data_set_id.h"
 #include "engine/persistence/directory/data_directory.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -53,17 +52,18 @@ std::string DataSetFile::Format(const DataSetRecord& record) const {
 
 // Formatting the result again checks the checksum and all other bytes.
 std::optional<DataSetRecord> DataSetFile::Read() {
-  constexpr size_t kWords = 5;
   const Result<std::string> line = ReadDataSetLine(core_.file_system(), Path());
   if (!line && line.error().code == ErrorCode::kNotFound) return std::nullopt;
   const std::string text = line.value_or("");
-  if (const std::vector<std::string_view> words = acl::SplitAtEach(text, " ");
-      words.size() == kWords) {
-    const DataSetRecord record{.data_set = std::string(words[1] == kAbsentWord ? "" : words[1]),
-                               .primary = std::string(words[2] == kAbsentWord ? "" : words[2]),
-                               .stopped = words[3] == kStoppedWord};
-    if (Format(record) == text) return stored_ = record;
-  }
+  std::string_view rest = text;
+  const auto next_word = [&rest] {
+    const std::string_view word = TakeUntil(rest, " ");
+    return std::string(word == kAbsentWord ? "" : word);
+  };
+  next_word();
+  const DataSetRecord record{
+      .data_set = next_word(), .primary = next_word(), .stopped = next_word() == kStoppedWord};
+  if (Format(record) == text) return stored_ = record;
   core_.Report(
       LogLevel::kWarning,
       fmt::format("Replication: the store counts as a new data set, because {}",

@@ -1,5 +1,5 @@
 // Decides whether a primary's data may replace the store's own, so that a link which reconnects by
-// itself never destroys the last copy of a data set. replication.md in the manual has the rules.
+// itself never destroys the last copy of a data set. docs/replication.md has the rules.
 //
 // The ChangeFeed has the data set's identity. A standalone store keeps it in a DataSetFile, and a
 // cluster has it in the ID of its position.

@@ -51,6 +51,7 @@ struct OpenMode {
   bool exclusive = false;  // with create: fail with kBusy if it exists
   // With create, for what may hold secrets: owner, group and who may read it are as for this file,
   // which it is to replace, as far as this process may say so; where there is none, its user alone.
+  // Other users never get any rights.
   std::string_view like = {};
 };
 

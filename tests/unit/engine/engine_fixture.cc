@@ -14,11 +14,9 @@ namespace {
 // Unless a test says otherwise. A small ring for the log: as much is filled ahead on the disk of
 // every store that is opened. RocksDB knows nothing of simulated disks: whoever wants a tier says
 // so.
-// Without a history, a save removes the files that it replaces.
 const std::pair<std::string, std::string> kCommonSettings[] = {{"enable-debug-command", "yes"},
                                                                {"databases", "4"},
                                                                {"aof-ring-size", "1mb"},
-                                                               {"history-keep", "0"},
                                                                {"eviction-action", "drop"}};
 constexpr uint64_t kDatabases = 4;
 

@@ -189,7 +189,7 @@ TEST(FullSync, WarnsOrRefusesWithoutRoomForBothCopies) {
   disk.set_free_bytes(rdb.size() - 1);
   primary.Offer(rdb);
   replica.Run(kFollow);
-  ASSERT_TRUE(replica.AwaitLine("free disk space, or set 'repl-allow-unsafe-sync yes'"));
+  ASSERT_TRUE(replica.AwaitLine("enlarge the volume, or set 'repl-allow-unsafe-sync yes'"));
   EXPECT_EQ(VersionIn(replica), "old");
   replica.Run("CONFIG SET repl-allow-unsafe-sync yes");
   primary.Offer(rdb);

@@ -4,9 +4,6 @@
 
 #include <fstream>
 #include <iterator>
-#include <string_view>
-
-#include "aof/posix_file_system.h"
 
 namespace holdfast::server {
 namespace {
@@ -22,12 +19,9 @@ std::string OwnText() { return std::to_string(::getpid()) + "\n"; }
 
 bool WritePidFile(const std::string& path) {
   if (TextOf(path).find_first_not_of("0123456789 \n") != std::string::npos) return false;
-  const auto file = aof::PosixFileSystem().Open(path, {.write = true, .create = true});
-  if (!file) return false;
-  static_cast<void>((*file)->Truncate(0));  // It fails for /dev/null.
-  const std::string text = OwnText();
-  const std::string_view parts[] = {text};
-  return (*file)->WriteAt(0, parts).has_value();
+  std::ofstream file(path);
+  file << OwnText();
+  return static_cast<bool>(file.flush());
 }
 
 void RemovePidFile(const std::string& path) {

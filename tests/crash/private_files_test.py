@@ -69,7 +69,7 @@ def case_new_files(binary, folder):
         home.mkdir()
         os.chmod(folder, 0o755)
         home, data = open_folder(home)
-        flags = ["--eviction-action", action, "--logfile", home / "log", "--pidfile", home / "pid",
+        flags = ["--eviction-action", action, "--logfile", home / "log",
                  "--save-writes-rdb", "yes"]
         with ServerProcess(binary, flags, str(data)) as server, server.connect() as client:
             for words in (["SET", "a", "1"], ["SAVE"], ["BACKUP", "TO", str(home / "backup")],

@@ -127,6 +127,13 @@ def case_user_data_in_a_dictionary(fixture):
     expect_finding("dictionary", lambda: invariants.check_no_marker(folder))
 
 
+def case_file_that_others_can_read(fixture):
+    folder = os.path.join(fixture.server.process.folder, "appendonlydir")
+    invariants.check_files_are_private(folder)
+    os.chmod(os.path.join(folder, "appendonly.aof.manifest"), 0o644)
+    expect_finding("private", lambda: invariants.check_files_are_private(folder))
+
+
 def case_members_out_of_order(fixture):
     zset = TYPES["zset"]
     expect("the order counts", zset.decode([b"a", b"1", b"b", b"1"])

@@ -4,9 +4,11 @@ The resident size is checked after each round. The manual's formula for it is no
 program without jemalloc, such as a build with a sanitizer or the host of an embedded store.
 """
 
+import contextlib
 import glob
 import os
 import time
+from pathlib import Path
 
 from harness.checks import wait_until
 from swarm.commands import SCRATCH
@@ -155,6 +157,21 @@ def check_writes_resume(server):
             lambda: not is_refusal(server.command(*PROBE), {"OOM"}), server.bound_s):
         raise Finding("refusal", "an idle server answered OOM for %.0f s: %s"
                       % (server.bound_s, describe_memory(server.info("memory"))))
+
+
+def check_files_are_private(directory):
+    """The folder itself belongs to the test. A running server may remove a file at any time."""
+    for path in glob.glob(os.path.join(directory, "**", "*"), recursive=True):
+        with contextlib.suppress(FileNotFoundError):
+            if os.path.isfile(path) and os.stat(path).st_mode & 0o007 and is_reachable(
+                    path, directory):
+                raise Finding("private", "other users have rights to %s" % path)
+
+
+def is_reachable(path, directory):
+    """Whether other users can enter each folder between the directory and the file."""
+    folders = Path(path).relative_to(directory).parents[:-1]
+    return all(Path(directory, folder).stat().st_mode & 0o001 for folder in folders)
 
 
 def check_no_marker(directory):

@@ -21,7 +21,8 @@ from swarm.contents import check_contents
 from swarm.disturbances import DISTURBANCES
 from swarm.durability import Durability
 from swarm.finding import Finding
-from swarm.invariants import MemoryCeiling, check_dictionaries_retire, memory_of
+from swarm.invariants import (MemoryCeiling, check_dictionaries_retire, check_files_are_private,
+                              memory_of)
 from swarm.model import Model
 from swarm.round import Killed, Round
 from swarm.server import Server
@@ -310,6 +311,7 @@ class Life:
 
     def _damage_and_repair(self):
         """The server and aof-check must agree on a damaged log, and the repair must work."""
+        check_files_are_private(self.data_path)
         if self.rng.random() > 0.2 or not self.durability.logged:
             if self.server.has_tier:
                 self.note("FLUSHALL and a snapshot")

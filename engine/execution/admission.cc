@@ -54,6 +54,13 @@ bool NeedsWholeData(const Session& session, const CommandEntry& entry) {
   });
 }
 
+// These commands show no data, so they reply as on any replica. Whoever starts a replica may wait
+// for PING before starting its primary, and a blocked WAIT has to learn of the new role.
+bool IsAnsweredBeforeFirstSync(const CommandEntry& entry) {
+  return (entry.acl & commands::kAclConnection) != 0 ||
+         (entry.Has(commands::kAdmin) && entry.Has(commands::kStale));
+}
+
 // Whether a script adds data is not known before it runs.
 bool MayAddData(const Session& session, const CommandEntry& entry) {
   return AnyPart(session, entry, [](const CommandEntry& part) {
@@ -240,8 +247,7 @@ inline aof::AdmissionState Admission::AskLog(const Session& session,
   if (verdict.IsIncomplete() && NeedsWholeData(session, entry)) [[unlikely]] {
     if (!thread_.execution.services().replication->AwaitsFirstSync())
       return reject(commands::kLoadingText);
-    // Whoever starts a replica may wait for PING before starting its primary.
-    if (entry.spec->name != std::string_view("ping")) return reject(kAwaitsFirstSyncText);
+    if (!IsAnsweredBeforeFirstSync(entry)) return reject(kAwaitsFirstSyncText);
   }
   return false;
 }

@@ -311,10 +311,11 @@ def case_clock_went_back_in_an_earlier_period(binary, folder):
 def case_damaged_start(binary, folder):
     """The check reads the retained base, or the tables that only the retained checkpoint has."""
     for flags, pattern in ((DROP, "*.base.aof"), ((), "*.checkpoint/*.sst")):
-        with Store(binary, folder, *flags) as store:
+        with Store(binary, folder, "--history-keep", 0, *flags) as store:
             store.write("key", 200)
             store.must("SAVE")
             path = max(store.files(pattern), key=os.path.getsize)
+            store.must("CONFIG", "SET", "history-keep", 3600)  # The history begins with that file.
             store.must("FLUSHALL")
             store.must("SET", "later", 1)
             store.must("COMPACT")

@@ -155,7 +155,7 @@ class Neighbour:
 
     def fill(self, left=0):
         """Takes all that is free but for `left` bytes."""
-        file = os.open(self.path, os.O_WRONLY | os.O_CREAT)
+        file = os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600)
         try:
             facts = os.fstatvfs(file)
             size, free = os.fstat(file).st_size, facts.f_bavail * facts.f_frsize

@@ -164,7 +164,7 @@ TEST(Import, TheBaseOfALogKeepsThem) {
                    "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*2\r\n$7\r\nPERSIST\r\n$5\r\nsaved\r\n");
   std::string state;
   {
-    const auto db = MustOpen(disk);
+    const auto db = MustOpen(disk, {{"history-keep", "0"}});
     const auto session = db->NewSession();
     EXPECT_EQ(Execute(*session, "GET saved"), "1");
     EXPECT_EQ(Execute(*session, "TTL saved"), "-1");

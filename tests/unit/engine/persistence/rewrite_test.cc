@@ -217,7 +217,7 @@ TEST(RewriteLife, WhatACrashLeftBehindTheSwitchGoesAtTheNextStart) {
   std::string live;
   std::set<std::string> listed;
   {
-    const auto db = MustOpen(disk);
+    const auto db = MustOpen(disk, {{"history-keep", "0"}});
     const auto session = db->NewSession();
     disk.FailAt(
         {.calls = sim::kUnlink, .nth = 1, .for_ever = true, .path_part = "appendonly.aof."});

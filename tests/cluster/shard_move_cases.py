@@ -13,7 +13,7 @@ import threading
 import time
 
 from harness.checks import PATIENCE_S, expect
-from harness.disk_limit import exceed_max_disk
+from harness.disk_limit import SMALLEST_MAX_DISK
 from harness.groups import SLOTS_PER_SHARD, key_in, map_of, slot_of
 from harness.nodes import NOTHING_RAN, STEADY, is_error, wait_for
 from harness.resp import parse
@@ -339,11 +339,16 @@ def case_move_survives_a_disk_limit_kills_and_cancel(stage):
     pair = Pair(stage, stage.size((1, 1), (3, 3)))
     pair.load_small_keys()
     pair.load(plain_keys(random.Random(1), 3 * MEGABYTE))
+    # A target judges its room by its cold tier, so its own keys have to exceed the limit.
+    pair.load(("SET", named(key_in(9000, 9000), number), os.urandom(SMALLEST_MAX_DISK // 10))
+              for number in range(15))
+    for node in pair.target.nodes:
+        node.save()
     pair.set_rate(CRAWL)
     pair.cluster.tool("move", MOVING_SLOTS, "b")
     move = pair.await_copying()
     for node in pair.target.nodes:
-        exceed_max_disk(node)
+        node.must("CONFIG", "SET", "max-disk", SMALLEST_MAX_DISK)
     wait_for("the move is given up", lambda: not pair.cluster.map().moves)
     wait_for("the status says why", lambda: re.search(
         "max-disk|room", pair.cluster.tool("status", check=False).stdout))

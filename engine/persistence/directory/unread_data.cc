@@ -89,7 +89,9 @@ class DataSearch {
   // With `dump`, it finds only the logs that must be at least as new as that RDB file.
   void FindLogs(const std::string& dump = "") {
     FindLogsIn(".", dump);
-    for (const std::string& name : SortedNamesIn(files_, directory_)) FindLogsIn(name, dump);
+    for (const std::string& name : SortedNamesIn(files_, directory_)) {
+      if (!name.starts_with(kDiscardedLogPrefix)) FindLogsIn(name, dump);
+    }
   }
 
   void FindSingleFiles(bool with_rdb_files) {

@@ -6,6 +6,8 @@
 // file.
 #pragma once
 
+#include <string_view>
+
 #include "aof/read/log_recovery.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
@@ -17,6 +19,10 @@ class Config;
 }
 
 class Core;
+
+// A node moves the log of an interrupted founding to a folder whose name begins with this. That log
+// has no acknowledged write, so it refuses no start.
+inline constexpr std::string_view kDiscardedLogPrefix = "discarded-";
 
 // Call it before any file is changed, if `location` has no data set.
 Status CheckFirstStart(Core& core, const aof::LogLocation& location);

@@ -33,8 +33,8 @@ Status RemoveFoundingMark(const StoreParts& parts) {
 Result<std::string> MoveNodeFilesAway(const StoreParts& parts) {
   FileSystem& files = *parts.file_system;
   const std::string directory = parts.config->Text("dir");
-  std::string path = aof::JoinPath(
-      directory, fmt::format("discarded-{:08x}", parts.random->NextRandom() & UINT32_MAX));
+  std::string path = aof::JoinPath(directory, fmt::format("{}{:08x}", kDiscardedLogPrefix,
+                                                          parts.random->NextRandom() & UINT32_MAX));
   HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, IncomingDirectory(*parts.config)));
   HF_TRY_STATUS(files.Rename(ManifestDirectory(*parts.config), path));
   HF_TRY_STATUS(files.SyncDirectory(directory));

@@ -25,6 +25,8 @@ from log_cases import (Failed, compare, copy_for_redis, copy_of, data_set, incre
                        listing, rewrite, run_main)
 
 WITHOUT_LOG = ["--save", "", "--appendonly", "no", "--enable-debug-command", "local"]
+# This empty file is no part of the log. It lets the next start discard what a failed load has left.
+FIRST_LOAD_MARK = "appendonlydir/temp-appendonly.aof.first-load"
 WITH_LOG = ["--save", "", "--appendonly", "yes", "--enable-debug-command", "local",
             "--auto-aof-rewrite-percentage", "0", "--aof-use-rdb-preamble", "yes"]
 EDGES = ["", "0", "-1", "127", "128", "-128", "-129", "32767", "32768", "-32768", "-32769",
@@ -191,8 +193,10 @@ def refused(binary, folder, flags, *words):
         missing = [word for word in words if word not in str(failed)]
         if missing:
             raise Failed("the message does not say %r: %s" % (missing, failed)) from failed
-    if listing(folder) != before:
-        raise Failed("files were touched: %r, then %r" % (before, listing(folder)))
+    after = listing(folder)
+    after.pop(FIRST_LOAD_MARK, None)
+    if after != before:
+        raise Failed("files were touched: %r, then %r" % (before, after))
 
 
 class Cases:
@@ -489,6 +493,9 @@ class Cases:
             compare("redis-server on it", expected, data_set(redis))
         shutil.rmtree(redis.folder)
         with running(self.binary, folder, WITH_LOG) as ours:
+            if not is_redis(self.binary):  # The history would keep the base.
+                with ours.connect() as client:
+                    client.must("CONFIG", "SET", "history-keep", 0)
             rewrite(ours)
             with ours.connect() as client:
                 client.must("INCR", "count")

@@ -23,6 +23,8 @@ from harness.server_process import ServerProcess
 from harness.slow_disk import SlowDisk, Speed
 
 QUIET = ("--save", "", "--warmup", "no", "--cold-scrub-rate", 0)
+# A time or a full check would also read the history, which the shares of the tables leave out.
+WITHOUT_HISTORY = (*QUIET, "--history-keep", 0)
 
 
 def send(server, *commands):
@@ -103,7 +105,7 @@ def expect_share(what, disk, size, most):
 
 def case_selection_skips_other_values(binary, folder):
     disk = SlowDisk(folder)
-    with ServerProcess(binary, QUIET) as server, \
+    with ServerProcess(binary, WITHOUT_HISTORY) as server, \
             tempfile.TemporaryDirectory(dir="/dev/shm") as other_file_system:
         send(server, *strings("key:", 1500, 8192), *lists("list:", 4, 1000), ("SAVE",),
              ("APPEND", "key:7", "logged"), ("APPEND", "key:8", "logged"))
@@ -133,7 +135,7 @@ def case_more_tables_than_open_files(binary, folder):
 
 def case_rows_are_read_once_or_looked_up(binary, folder):
     disk = SlowDisk(folder)
-    with ServerProcess(binary, QUIET) as server:
+    with ServerProcess(binary, WITHOUT_HISTORY) as server:
         send(server, *strings("page:", 20000, 1000), *strings("{tag}:", 3, 1000),
              ("SET", "odd*name", "found"), ("SAVE",),
              *(("APPEND", f"page:{n}", "x") for n in range(300, 20000, 10)))

@@ -124,7 +124,7 @@ TEST_P(ScriptsWithoutDiskSpace, WhatHasChangedAnythingRunsToItsEnd) {
   // A full volume refuses the first step, and the limit refuses neither.
   const bool is_limit = GetParam() == "MAXDISK";
   for (const std::string first : {"'RENAME', 'a', 'order'", "'EXPIRE', 'b', 1000"}) {
-    const std::string reply = Eval("redis.call(" + first + ") " + push);
+    const std::string reply = Eval(fmt::format("redis.call({}) {}", first, push));
     EXPECT_EQ(reply.starts_with(GetParam()), !is_limit) << reply;
   }
   EXPECT_EQ(Run("LLEN orders"), is_limit ? "2" : "0");

@@ -136,8 +136,8 @@ class EndCutter {
       if (Kept(i)) return {};
     }
     return MakeError(ErrorCode::kInvalidArgument,
-                     "no log file would be left: restore a copy instead, or move the log away to "
-                     "start without its data");
+                     "no log file would be left: restore a copy instead, or move the log and any "
+                     "folder live-tier away to start without their data");
   }
 
   Status SaveRest() {

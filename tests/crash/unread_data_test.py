@@ -16,7 +16,7 @@ from harness.checks import PATIENCE_S, expect
 from harness.deployment import (COMPATIBLE, NO_PERSISTENCE, add_keys, call, dump_of, keys_of,
                                 make_dump)
 from harness.resp import encode
-from harness.server_process import REDIS_SERVER, ServerProcess
+from harness.server_process import REDIS_SERVER, ServerProcess, aof_check
 
 DROP = ["--eviction-action", "drop"]
 
@@ -121,6 +121,26 @@ def case_tables_without_their_log(binary, folder):
     shutil.rmtree(data / "appendonlydir")
     (data / "appendonlydir").mkdir()  # A volume that is not mounted looks like this.
     move_named_files(refusal_of(binary, data), folder)
+    expect("the advice starts a new store", not keys_with(binary, data))
+
+
+def case_tables_beside_a_log_that_is_lost(binary, folder):
+    data = Path(tempfile.mkdtemp(dir=folder))
+    with server_in(binary, data) as server:
+        add_keys(server.start(), "key")
+        server.kill()
+        log, = data.glob("appendonlydir/*.incr.aof")
+        log.write_bytes(b"\xff" * 4096)
+        server.launch()
+        expect("the start is refused", server.process.wait(PATIENCE_S) == 1)
+        (data / "live-tier").mkdir(exist_ok=True)
+        (data / "live-tier" / "000999.sst").write_text("what a kill leaves")
+        repair = subprocess.run([aof_check(), "--fix", "--yes", data], text=True, check=False,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        for said in (server.output(), repair.stdout):
+            expect("the advice names the tables", "move the log and any folder live-tier" in said)
+    for name in ("appendonlydir", "live-tier"):
+        shutil.move(data / name, folder)
     expect("the advice starts a new store", not keys_with(binary, data))
 
 

@@ -85,7 +85,7 @@ Error RefusalOfDamage(Core& core, const aof::LogReader& reader, bool has_checkpo
                   .value_or(true)) {
     refusal.message +=
         "; the damage is at the start of the log, so no repair can keep any of it: restore a copy, "
-        "or move the log away to start without its data";
+        "or move the log and any folder live-tier away to start without their data";
   } else {
     return refusal;
   }

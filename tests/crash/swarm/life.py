@@ -15,7 +15,7 @@ import time
 
 from harness.small_volume import Volume
 from swarm import replicas  # noqa: F401 (It registers a disturbance.)
-from swarm import clients, directory, embedding, incidents, population
+from swarm import clients, directory, embedding, incidents, population, repairs
 from swarm.configuration import MB, Configuration
 from swarm.contents import check_contents
 from swarm.disturbances import DISTURBANCES
@@ -325,9 +325,9 @@ class Life:
         server = self.new_server(self.server.configuration)
         if not directory.check_agreement(server, self.data_path):
             status, said = server.run_aof_check("--fix", "--yes", self.data_path)
-            if status != 0 and "move the log away to start" in server.process.output():
+            if status != 0 and repairs.MOVE_AWAY in server.process.output():
                 self.note("no part of the log can be read, so it is moved away")
-                os.rename(os.path.join(self.data_path, "appendonlydir"), self.data_path + "/moved")
+                repairs.remove_log_and_tier(self.data_path)
                 status = 0
             if status != 0 or not server.try_start():
                 raise Finding("aof-check", "the server does not start after aof-check --fix, which "

@@ -12,7 +12,12 @@ from swarm.losses import Listing
 from swarm.model import ABSENT, NEVER, Matching, Operation
 
 CUT_REPORTS = ("The cut removes", "torn end of")
-MOVE_AWAY = "move the log away to start without its data"
+MOVE_AWAY = "move the log and any folder live-tier away to start without their data"
+
+
+def remove_log_and_tier(path):
+    shutil.rmtree(os.path.join(path, directory.LOG_FOLDER))
+    shutil.rmtree(os.path.join(path, "live-tier"), ignore_errors=True)
 
 
 def start_after_damage(life, server, fix_first, may_start_empty=False):
@@ -28,7 +33,7 @@ def start_after_damage(life, server, fix_first, may_start_empty=False):
         if status == 0:
             directory.check_sound(server, path)
         elif may_start_empty and MOVE_AWAY in said:
-            shutil.rmtree(os.path.join(path, directory.LOG_FOLDER))
+            remove_log_and_tier(path)
         else:
             raise Finding("damage", "aof-check --fix ended with %d: %s" % (status, said[-600:]))
         server.start()

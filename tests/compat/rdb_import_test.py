@@ -194,7 +194,8 @@ def refused(binary, folder, flags, *words):
         if missing:
             raise Failed("the message does not say %r: %s" % (missing, failed)) from failed
     after = listing(folder)
-    after.pop(FIRST_LOAD_MARK, None)
+    for files in (before, after):
+        files.pop(FIRST_LOAD_MARK, None)
     if after != before:
         raise Failed("files were touched: %r, then %r" % (before, after))
 

@@ -13,6 +13,7 @@
 #include "aof/read/log_reader.h"
 #include "engine/core/core.h"
 #include "engine/core/progress_meter.h"
+#include "engine/persistence/sync_file.h"
 #include "engine/replication/data_set_guard.h"
 #include "engine/replication/link_control.h"
 #include "engine/replication/primary_connection.h"

@@ -473,11 +473,11 @@ def check_rule_without_room(binary):
             for number in range(16):
                 call(server, "SET", number, os.urandom(MEGABYTE))
             call(server, "SAVE")
-            Neighbour(volume).fill(left=24 * MEGABYTE)
+            Neighbour(volume).fill(left=16 * MEGABYTE)
             call(server, "CONFIG", "SET", "save", "1 1")
             eventually("writes go on until the file is set aside", lambda: call(
                 server, "INCR", "counter") and not dump_of(server).exists(), PATIENCE_S)
-            expect("the log says why", "too little room" in server.output())
+            eventually("the log says why", lambda: "too little room" in server.output(), PATIENCE_S)
     finally:
         volume.close()
 

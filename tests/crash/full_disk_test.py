@@ -633,6 +633,8 @@ def run_case(name, binary, volume, arguments):
                 case.problems.append("the server ended by itself:\n" + case.server.output())
     print("%s, %s: %d problems in %.1f s"
           % (volume.name, name, len(case.problems), time.monotonic() - started), flush=True)
+    if case.problems:  # The next case cannot even begin if this one has left the volume read-only.
+        print(case.problems[0], flush=True)
     return ["%s on %s: %s" % (name, volume.kind, problem) for problem in case.problems[:10]]
 
 

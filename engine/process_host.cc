@@ -14,9 +14,9 @@
 #include "engine/commands/functions.h"
 #include "engine/commands/persistence.h"
 #include "engine/commands/scripts.h"
-#include "engine/core/group_memory_limit.h"
 #include "engine/store.h"
 #include "engine/support/digest.h"
+#include "engine/support/group_memory_limit.h"
 #include "engine/support/machine_memory.h"
 #include "engine/tier/cold_tier.h"
 

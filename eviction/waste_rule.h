@@ -10,7 +10,7 @@ namespace holdfast::eviction {
 class WasteRule {
  public:
   // With a memory limit, a pass starts at this much waste, and writers wait at twice as much. The
-  // formula in engine/core/resident_size.h has room for both.
+  // formula in engine/support/resident_size.h has room for both.
   static constexpr uint64_t StepFor(uint64_t limit) { return (uint64_t{6} << 20) + limit / 32; }
 
   // Records a measurement.

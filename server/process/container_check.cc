@@ -2,9 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "engine/core/group_memory_limit.h"
-#include "engine/core/resident_size.h"
+#include "engine/support/group_memory_limit.h"
 #include "engine/support/machine_memory.h"
+#include "engine/support/resident_size.h"
 
 namespace holdfast::server {
 namespace {

@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/core/group_memory_limit.h"
-#include "engine/core/resident_size.h"
 #include "engine/persistence/directory/data_directory.h"
+#include "engine/support/group_memory_limit.h"
 #include "engine/support/machine_memory.h"
+#include "engine/support/resident_size.h"
 #include "holdfast/check.h"
 #include "server/process/container_check.h"
 #include "server/process/data_owner.h"

@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "engine/config/storage_rules.h"
-#include "engine/core/group_memory_limit.h"
+#include "engine/support/group_memory_limit.h"
 
 namespace holdfast::server {
 namespace {

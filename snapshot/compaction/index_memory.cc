@@ -13,7 +13,7 @@
 namespace holdfast::snapshot {
 namespace {
 
-// The constant part of the formula in engine/core/resident_size.h covers this much of the tables
+// The constant part of the formula in engine/support/resident_size.h covers this much of the tables
 // that a compaction opens.
 constexpr uint64_t kUnreservedIndexBytes = uint64_t{24} << 20;
 

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "engine/core/core.h"
-#include "engine/core/group_memory_limit.h"
 #include "engine/core/primary_position.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/replayer.h"
@@ -17,6 +16,7 @@
 #include "engine/persistence/replay/replay_failures.h"
 #include "engine/persistence/replay/replay_worker.h"
 #include "engine/persistence/replay/unsupported_types.h"
+#include "engine/support/group_memory_limit.h"
 
 namespace holdfast {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "engine/core/resident_size.h"
+#include "engine/support/resident_size.h"
 #include "server/process/container_settings.h"
 
 namespace holdfast::server {

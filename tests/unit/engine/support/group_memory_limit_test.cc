@@ -1,4 +1,4 @@
-#include "engine/core/group_memory_limit.h"
+#include "engine/support/group_memory_limit.h"
 
 #include <gtest/gtest.h>
 

@@ -136,8 +136,7 @@ class EndCutter {
       if (Kept(i)) return {};
     }
     return MakeError(ErrorCode::kInvalidArgument,
-                     "no log file would be left: restore a copy instead, or move the log and any "
-                     "folder live-tier away to start without their data");
+                     "no log file would be left: " + std::string(kUnrepairableLogAdvice));
   }
 
   Status SaveRest() {

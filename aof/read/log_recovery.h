@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "aof/format/manifest.h"
@@ -18,6 +19,11 @@
 #include "holdfast/file_system.h"
 
 namespace holdfast::aof {
+
+// The advice for a log of which no repair can keep anything.
+inline constexpr std::string_view kUnrepairableLogAdvice =
+    "restore a copy, or start without this data: move the log away, together with the folder "
+    "live-tier if there is one";
 
 struct LogLocation {
   std::string directory;  // of the log files

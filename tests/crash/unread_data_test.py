@@ -138,7 +138,7 @@ def case_tables_beside_a_log_that_is_lost(binary, folder):
         repair = subprocess.run([aof_check(), "--fix", "--yes", data], text=True, check=False,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         for said in (server.output(), repair.stdout):
-            expect("the advice names the tables", "move the log and any folder live-tier" in said)
+            expect("the advice names the tables", "together with the folder live-tier" in said)
     for name in ("appendonlydir", "live-tier"):
         shutil.move(data / name, folder)
     expect("the advice starts a new store", not keys_with(binary, data))

@@ -10,6 +10,7 @@
 
 #include "aof/check/header_repair.h"
 #include "aof/format/manifest.h"
+#include "aof/read/log_recovery.h"
 #include "aof/read/single_file.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
@@ -84,8 +85,8 @@ Error RefusalOfDamage(Core& core, const aof::LogReader& reader, bool has_checkpo
              !aof::HasRestorableHeader(core.file_system(), reader.sources().front())
                   .value_or(true)) {
     refusal.message +=
-        "; the damage is at the start of the log, so no repair can keep any of it: restore a copy, "
-        "or move the log and any folder live-tier away to start without their data";
+        "; the damage is at the start of the log, so no repair can keep any of it: " +
+        std::string(aof::kUnrepairableLogAdvice);
   } else {
     return refusal;
   }

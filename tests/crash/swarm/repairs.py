@@ -12,7 +12,7 @@ from swarm.losses import Listing
 from swarm.model import ABSENT, NEVER, Matching, Operation
 
 CUT_REPORTS = ("The cut removes", "torn end of")
-MOVE_AWAY = "move the log and any folder live-tier away to start without their data"
+MOVE_AWAY = "move the log away, together with the folder live-tier if there is one"
 
 
 def remove_log_and_tier(path):

@@ -2,6 +2,7 @@
 """Tests which data a start chooses, and that dump.rdb is current or absent after a client's save
 or a `save` rule, also when the server is killed or its disk is full."""
 
+import contextlib
 import itertools
 import os
 import re
@@ -68,8 +69,18 @@ def await_absence(server):
     eventually("the file is set aside", lambda: not dump_of(server).exists(), PATIENCE_S)
 
 
+def await_files(message, holds):
+    """The server may set a file aside while the condition is reading it."""
+    def holds_now():
+        with contextlib.suppress(FileNotFoundError):
+            return holds()
+        return False
+
+    eventually(message, holds_now, PATIENCE_S)
+
+
 def await_renewal(server, keys):
-    eventually("the file is renewed", lambda: keys_in_dump(dump_of(server)) == keys, PATIENCE_S)
+    await_files("the file is renewed", lambda: keys_in_dump(dump_of(server)) == keys)
 
 
 def case_rules_set_an_outdated_file_aside(binary, folder):
@@ -100,8 +111,7 @@ def case_rules_renew_the_file(binary, folder):
     for flags in ([], DROP, ["--appendonly", "no"]):
         with adopt(binary, folder, COMPATIBLE + flags + ["--save", "1 1"]) as server:
             add_keys(server, "first")
-            eventually("Redis's file is replaced", lambda: len(dumps_below(server.folder)) == 2,
-                       PATIENCE_S)
+            await_files("Redis's file is replaced", lambda: len(dumps_below(server.folder)) == 2)
             add_keys(server, "second")
             await_renewal(server, {"old", "first", "second"})
             server.kill()

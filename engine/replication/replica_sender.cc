@@ -232,7 +232,6 @@ Status ReplicaSender::SendStream() {
     uint64_t log_position = 0;
     {
       const MutexLock lock(mutex_);
-      stream_.NoteApplied(offset_);
       idle_ = false;  // After an error, no other thread may send.
       HF_TRY_STATUS(stream_.Spill(IsFurthestBehind()));
       obstacle = HF_TRY(SendPiece());

@@ -34,12 +34,7 @@ std::unexpected<Error> ExceedsOutputLimit(std::string_view kind) {
 
 WaitingStream::WaitingStream(Core& core, const DiskLimit& disk, uint64_t reader, bool resumes,
                              std::string replica)
-    : core_(core),
-      disk_(disk),
-      reader_(reader),
-      replica_(std::move(replica)),
-      spills_(!resumes),
-      attached_(resumes) {
+    : core_(core), disk_(disk), reader_(reader), replica_(std::move(replica)), attached_(resumes) {
   ClearSpool();
 }
 
@@ -105,7 +100,7 @@ Result<ChangeFeed::Piece> WaitingStream::Read() {
 Status WaitingStream::Spill(bool yields_space) {
   // Writers that never pause must not keep the thread from its other duties.
   constexpr int kMostPieces = 256;
-  for (int i = 0; spills_ && i < kMostPieces; ++i) {
+  for (int i = 0; i < kMostPieces; ++i) {
     const bool is_due = ReadFeed(0).value_or(ChangeFeed::Piece{}).unread_bytes > kUnspilledBytes;
     if (!is_due && disk_bytes() == 0) break;
     if (const Status volume = CheckVolume(); !volume) {
@@ -182,13 +177,6 @@ Status WaitingStream::CheckOutputLimit() {
   if (!over_soft_limit_since_ms_) over_soft_limit_since_ms_ = now_ms;
   if ((now_ms - *over_soft_limit_since_ms_) / 1000 <= limit.soft_seconds) return {};
   return ExceedsOutputLimit("soft");
-}
-
-// A replica acknowledges offset 0, or nothing, while it loads the RDB file.
-void WaitingStream::NoteApplied(uint64_t offset) {
-  if (!spills_ || offset == 0 || spool_->bytes() > 0) return;
-  const uint64_t end = core_.feed().Figures().offset;
-  spills_ = end - std::min(end, offset) > kUnspilledBytes;
 }
 
 }  // namespace holdfast

@@ -1,7 +1,7 @@
 // The part of the replication stream that has not been sent to one replica yet.
 //
-// A full synchronization can take hours. From its snapshot point until the replica has caught up,
-// all but the newest megabytes are therefore moved from the ChangeFeed to nameless files. These
+// A full synchronization can take hours, and a replica can stall at any time. All but the newest
+// megabytes of its stream are therefore moved from the ChangeFeed to nameless files. These
 // count against the volume but not against `max-disk`, and are given up before the store itself
 // lacks space. If the disk cannot take the first file, the stream stays in the feed.
 //
@@ -29,8 +29,7 @@ class WaitingStream {
  public:
   static constexpr size_t kPieceBytes = 128 << 10;
 
-  // With `resumes`, the feed has the reader already, and nothing is moved to the disk. `replica`
-  // is a name for the server's log.
+  // With `resumes`, the feed has the reader already. `replica` is a name for the server's log.
   WaitingStream(Core& core, const DiskLimit& disk, uint64_t reader, bool resumes,
                 std::string replica);
 
@@ -49,9 +48,6 @@ class WaitingStream {
   Status CheckFeed() HF_EXCLUDES(mutex_);
   // Applies `client-output-buffer-limit replica`. Its default counts only the bytes in memory.
   Status CheckOutputLimit() HF_EXCLUDES(mutex_);
-  // The replica has applied the stream up to this offset. Once it has caught up, nothing is moved
-  // to the disk any more.
-  void NoteApplied(uint64_t offset);
 
   // Any thread may call this.
   uint64_t disk_bytes() const { return disk_bytes_.load(std::memory_order_relaxed); }
@@ -67,7 +63,6 @@ class WaitingStream {
   const DiskLimit& disk_;
   const uint64_t reader_;
   const std::string replica_;
-  bool spills_;
   std::optional<ChunkSpool> spool_;  // It is never absent. Its bytes precede those in the feed.
   uint64_t spool_log_position_ = 0;
   std::atomic<uint64_t> disk_bytes_{0};

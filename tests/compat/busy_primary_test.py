@@ -217,7 +217,7 @@ def case_flushall_starts_the_waiting_stream_over(binary, folder):
         await_spooled(primary, 4)
 
 
-def case_space_is_freed_until_the_replica_has_caught_up(binary, _folder):
+def case_space_is_freed_and_a_later_delay_is_spooled_too(binary, _folder):
     def read(connection, size):
         while size > 0:
             size -= len(connection.recv(min(size, MEGABYTE)) or expect("it is connected", False))
@@ -234,9 +234,8 @@ def case_space_is_freed_until_the_replica_has_caught_up(binary, _folder):
         connection.sendall(encode("REPLCONF", "ACK", offset))
         eventually("it has caught up", lambda: "offset=" + offset in info(primary)["slave0"])
         let_run(primary, 0.3)
-        write(primary, 16)
-        let_run(primary, 0.3)
-        expect("a later delay is not spooled", spooled(primary) == 0)
+        write(primary, 48)
+        await_spooled(primary, 16)
 
 
 def case_limits_that_are_set_apply(binary, _folder):

@@ -1,6 +1,7 @@
 #include "eviction/sparse_pages.h"
 
 #include <algorithm>
+#include <string>
 
 #include "holdfast/check.h"
 #include "holdfast/memory.h"
@@ -38,6 +39,14 @@ Number JemallocNumber(const char* name) {
   return mallctl(name, &value, &size, nullptr, 0) == 0 ? value : 0;
 }
 
+// It depends on the page size that jemalloc was built with: 14 KiB for 4 KiB, and 224 KiB for 64
+// KiB.
+size_t LargestSlabBlock() {
+  const auto bins = JemallocNumber<unsigned>("arenas.nbins");
+  HF_CHECK(bins > 0);
+  return JemallocNumber<size_t>(("arenas.bin." + std::to_string(bins - 1) + ".size").c_str());
+}
+
 }  // namespace
 
 // A program may contain jemalloc although another allocator, such as a sanitizer's, serves it.
@@ -54,7 +63,7 @@ bool SparsePages::Available() {
   return answers && use.bin_blocks > 0;
 }
 
-SparsePages::SparsePages() {
+SparsePages::SparsePages() : skips_(LargestSlabBlock() / kSizeStep + 1) {
   size_t length = query_.size();
   const int failed = mallctlnametomib(kSlabQuery, query_.data(), &length);
   HF_CHECK(failed == 0 && length == query_.size());
@@ -78,7 +87,7 @@ void SparsePages::Purge() { mallctl("arena.4096.purge", nullptr, nullptr, nullpt
 bool SparsePages::ShouldMove(const void* address, size_t bytes) {
   constexpr size_t kFreePartOfDenseBin = 64;
   constexpr size_t kFreePartOfSparseSlab = 4;
-  if (bytes > kLargestSlabBlock) return false;
+  if (bytes / kSizeStep >= skips_.size()) return false;
   uint8_t& skips = skips_[bytes / kSizeStep];
   if (skips > 0) {
     --skips;

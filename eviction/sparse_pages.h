@@ -8,6 +8,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 namespace holdfast::eviction {
 
@@ -36,12 +37,12 @@ class SparsePages {
   uint64_t emptied_bytes() const { return emptied_bytes_; }
 
  private:
-  static constexpr size_t kLargestSlabBlock = 14 << 10;  // Larger blocks have pages of their own.
   static constexpr size_t kSizeStep = 8;
 
   std::array<size_t, 3> query_{};  // This is jemalloc's numeric name of the query.
   // For each size whose slabs are dense, so many allocations pass before jemalloc is asked again.
-  std::array<uint8_t, kLargestSlabBlock / kSizeStep + 1> skips_{};
+  // Larger sizes than it has room for get pages of their own.
+  std::vector<uint8_t> skips_;
   uint64_t emptied_bytes_ = 0;
 };
 

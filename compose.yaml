@@ -14,7 +14,7 @@ services:
       - "127.0.0.1:9121:9121"
     volumes:
       - data:/data
-    # The server derives maxmemory from this limit.
+    # The server derives maxmemory from this limit, except with `eviction-action drop`.
     mem_limit: 1g
     # The final snapshot can take longer than the default of 10 seconds.
     stop_grace_period: 10m

@@ -16,7 +16,6 @@
 #include "engine/commands/scripts.h"
 #include "engine/store.h"
 #include "engine/support/digest.h"
-#include "engine/support/group_memory_limit.h"
 #include "engine/support/machine_memory.h"
 #include "engine/tier/cold_tier.h"
 
@@ -126,8 +125,6 @@ commands::StoreMemory ProcessHost::Memory() {
       scripts.text_bytes + scripts.machine_bytes + store_.services().functions->Counts().code_bytes;
   return memory;
 }
-
-uint64_t ProcessHost::MemoryAtHand() { return std::min(MachineMemoryBytes(), GroupMemoryLimit()); }
 
 std::string ProcessHost::AllocatorReport() {
   std::string report;

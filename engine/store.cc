@@ -11,6 +11,7 @@
 #include "engine/commands/shared/info_view.h"
 #include "engine/commands/spec/absent_commands.h"
 #include "engine/config/loss_report.h"
+#include "engine/config/memory_rules.h"
 #include "engine/config/storage_rules.h"
 #include "engine/core/change_feed.h"
 #include "engine/core/cluster_role.h"
@@ -82,6 +83,31 @@ Status SettleDefaults(const StoreParts& parts) {
       "maxmemory-policy",
       static_cast<int64_t>(config::DefaultPolicy(config.Enum<EvictionAction>("eviction-action"))));
   return {};
+}
+
+// While this is true, the store ranks keys by their idle time, as it does without a limit. That
+// costs less than the state of an adaptive policy, and keeps OBJECT IDLETIME exact.
+bool IsFarFromDerivedLimit(const config::Config& config, uint64_t used_bytes) {
+  return config::HasDerivedLimit(config) && used_bytes < config::MaxmemoryBytes(config) / 2;
+}
+
+// Whether the policy has begun to need a state that the keys do not have yet.
+bool LacksPolicyState(Core& core) {
+  const EvictionRules rules = core.eviction_rules().Get();
+  return rules.has_derived_limit &&
+         rules.use != eviction::StateUseOf(rules.policy, /*limited=*/true) &&
+         !IsFarFromDerivedLimit(core.config(), core.keyspace().budget().used());
+}
+
+void ReportDerivedLimit(const config::Config& config, Logger& logger) {
+  if (!config::HasDerivedLimit(config)) return;
+  const config::ProcessMemory memory = config.process_memory();
+  logger.Write(LogLevel::kNotice,
+               fmt::format("maxmemory is {}mb, because the {} {} MiB. Further data moves to the "
+                           "disk. Set 'maxmemory' to choose another limit, or 0 for none.",
+                           config.Integer("maxmemory") >> 20,
+                           memory.has_cgroup_limit ? "cgroup allows" : "machine has",
+                           memory.available_bytes >> 20));
 }
 
 void WarnOfAbsentCategories(Core& core) {
@@ -161,6 +187,7 @@ Result<std::unique_ptr<Store>> Store::Create(const StoreParts& parts) {
   store->persistence_->missing_files().Enable();
   store->persistence_->use_recorder().Enable();
   if (Logger* logger = store->core_.logger()) {
+    ReportDerivedLimit(store->config(), *logger);
     const config::StoreTraits traits{.has_cold_tier = store->cold_tier_ != nullptr,
                                      .is_cluster_node = store->core_.role() != nullptr};
     store->subscriptions_.push_back(config::ReportLossChanges(store->config(), traits, *logger));
@@ -314,8 +341,8 @@ Status Store::Recover() {
 
 Status Store::RecoverData() {
   HF_CHECK(core_.loading());
-  execution_->Start([this] { SampleFigures(); });  // for INFO; nothing is deleted while loading
   FollowConfig();
+  execution_->Start([this] { SampleFigures(); });  // for INFO; nothing is deleted while loading
   HF_TRY_STATUS(persistence_->Recover());
   // This changes the status time of dump.rdb, so the start must have chosen its data before.
   if (!core_.in_memory()) CloseDataToOthers(config());
@@ -438,17 +465,23 @@ Status Store::Close() {
 // already.
 void Store::FollowMemoryConfig(bool has_entries) {
   eviction::MemoryBudget& budget = keyspace().budget();
-  const int64_t wanted = config().Integer("maxmemory");
-  const uint64_t limit = wanted >= 0 ? static_cast<uint64_t>(wanted)
-                                     : host_->MemoryAtHand() / 100 * static_cast<uint64_t>(-wanted);
+  const uint64_t limit = config::MaxmemoryBytes(config());
   const bool refuses_nothing =
       config().Bool("replica-ignore-maxmemory") && !config().Text("replicaof").empty();
   const bool ignored = refuses_nothing && !config::Spills(config());
   budget.SetLimit(ignored ? 0 : limit);  // what a replica deletes only its primary says
+  const config::RequestMemory requests =
+      ignored ? config::RequestMemory() : config::RequestMemoryOf(config());
+  keyspace().requests().SetLimits(requests.share_bytes, requests.spare_bytes);
+  core_.pubsub().LimitUnreadBytes(keyspace().requests().UnreadMessageLimit());
   core_.log().ReserveIn(budget);
   if (cold_tier_ != nullptr) cold_tier_->FollowMemoryLimit();
   limit_changed_.store(true);
-  EvictionRules rules = RulesOf(config(), budget.limited());
+  const bool has_policy_state = !eviction::IsTimed(core_.eviction_rules().Get().use);
+  const uint64_t stored = cold_tier_ != nullptr ? cold_tier_->live_tier().Figures().disk_bytes : 0;
+  EvictionRules rules = RulesOf(
+      config(), budget.limited() &&
+                    (has_policy_state || !IsFarFromDerivedLimit(config(), budget.used() + stored)));
   rules.spills &= cold_tier_ != nullptr;
   rules.may_reject &= rules.spills;
   const bool restate = has_entries && rules.use != core_.eviction_rules().Get().use;
@@ -459,7 +492,7 @@ void Store::FollowMemoryConfig(bool has_entries) {
   TellTimeForRanks();
   if (restate) execution_->eviction_cycle().Restate();
   if (budget.AboveHigh(0)) execution_->eviction_cycle().Wake();
-  if (budget.AboveLimit(0) && !refuses_nothing) {
+  if (budget.AboveLimit(0) && !refuses_nothing && !rules.has_derived_limit) {
     core_.Report(
         LogLevel::kWarning,
         fmt::format("maxmemory is {} bytes, but {} bytes are in use: {}", limit, budget.used(),
@@ -544,6 +577,9 @@ void Store::SampleFigures() {
   statistics().SampleRates(now_ns);
   TellTimeForRanks();
   FollowAdmission();
+  if (const auto& watch = core_.parts().watch_memory) watch(keyspace().budget().used());
+  // This calls FollowMemoryConfig, in turn with CONFIG SET.
+  if (LacksPolicyState(core_)) config().TrySetProcessMemory(config().process_memory());
   SettleBudgetShares();
   if (const EvictionRules rules = core_.eviction_rules().Get();
       rules.use == eviction::StateUse::kAdaptive)

@@ -8,6 +8,9 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdlib>
+#include <utility>
+
+#include "engine/config/memory_rules.h"
 
 // jemalloc's settings for the server, read by it before main() (jemalloc(3), "malloc_conf").
 //
@@ -66,8 +69,15 @@ void AllocateAfterFork() {
   if (mallctl != nullptr) mallctl("background_thread", nullptr, nullptr, &on, sizeof(on));
 }
 
-void FollowMemoryLimit(uint64_t limit_bytes) {
-  const bool limited = limit_bytes != 0;
+void AllocatorMode::Follow(uint64_t used_bytes) {
+  constexpr int64_t kLeastLimitWithHugePages = int64_t{512} << 20;
+  const MutexLock lock(mutex_);
+  most_used_bytes_ = std::max(most_used_bytes_, used_bytes);
+  const int64_t limit = config_.Integer("maxmemory");
+  const bool is_far_away = config::HasDerivedLimit(config_) && limit >= kLeastLimitWithHugePages &&
+                           std::cmp_less(most_used_bytes_, limit / 2);
+  const bool limited = limit != 0 && !is_far_away;
+  if (std::exchange(saves_memory_, limited) == limited) return;
   ::prctl(PR_SET_THP_DISABLE, limited ? 1 : 0, 0, 0, 0);
   if (mallctl != nullptr) SetDecay(limited ? kLimitedDecayMs : kUnlimitedDecayMs);
 }

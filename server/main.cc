@@ -29,6 +29,7 @@
 #include "aof/posix_file_system.h"
 #include "engine/commands/spec/version.h"
 #include "engine/config/conf_file.h"
+#include "engine/config/memory_rules.h"
 #include "engine/persistence/directory/start_advice.h"
 #include "engine/persistence/directory/temporary_places.h"
 #include "engine/persistence/store_persistence.h"
@@ -102,6 +103,7 @@ std::optional<int> ApplyEnvironment(Config& config) {
     return 1;
   }
   if (is_in_image) holdfast::server::ApplyContainerSettings(config);
+  config.TrySetProcessMemory(holdfast::config::ReadProcessMemory());
   return std::nullopt;
 }
 
@@ -386,11 +388,12 @@ int main(int argc, char** argv) {
   const holdfast::server::CrashReport crash_report(config, log);
   const auto level =
       config.AfterChange({"loglevel"}, [&log](const Config& now) { log.SetLevel(LevelOf(now)); });
-  const auto memory = config.AfterChange({"maxmemory"}, [&log](const Config& now) {
-    holdfast::server::FollowMemoryLimit(static_cast<uint64_t>(now.Integer("maxmemory")));
+  holdfast::server::AllocatorMode allocator(config);
+  const auto memory = config.AfterChange({"maxmemory"}, [&](const Config& now) {
+    allocator.Follow(/*used_bytes=*/0);
     holdfast::server::WarnIfContainerIsTooSmall(now, log);
   });
-  holdfast::server::FollowMemoryLimit(static_cast<uint64_t>(config.Integer("maxmemory")));
+  parts.watch_memory = [&allocator](uint64_t used_bytes) { allocator.Follow(used_bytes); };
   Supervisor supervisor(config, log);
   if (config.Bool("daemonize") && !supervisor.present()) Daemonize();
   if (auto fit = Announce(config, files, log); !fit)

@@ -15,7 +15,8 @@ Common parameters, with their defaults:
   port 6379                   The TCP port. 0 disables plain TCP.
   bind 127.0.0.1 -::1         The addresses to listen on.
   dir .                       The data directory.
-  maxmemory 0                 The memory limit, such as 512mb, 1.5gb or 50%. 0 means no limit.
+  maxmemory (derived)         The memory limit, such as 512mb, 1.5gb or 50%. 0 means no limit.
+                              The default follows the cgroup's limit or the machine's memory.
   maxmemory-policy allkeys-adaptive
                               Which keys leave memory first.
   eviction-action spill       'spill' moves evicted keys to disk, and 'drop' deletes them.

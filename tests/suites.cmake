@@ -27,7 +27,12 @@ foreach(suite acl events field_expiry streams)
   set(ARGUMENTS_compat/${suite} --seed 1)
 endforeach()
 
+set(TIMEOUT_S_crash/memory_bound 3600) # It writes 10 GB through stores with little memory.
+
 function(add_suite name script)
+  if(DEFINED TIMEOUT_S_${name})
+    set(SUITE_TIMEOUT_S ${TIMEOUT_S_${name}})
+  endif()
   add_test(NAME ${name} CONFIGURATIONS suites
            COMMAND ${TIMED} ${name} timeout --kill-after=20 ${SUITE_TIMEOUT_S}
                    ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
@@ -82,8 +87,8 @@ add_suite("compat/differential tiered long" compat/differential_test.py --spill-
 add_suite(libraries libraries/run --quick --strict)
 
 mark_long("compat/differential tiered long" compat/events compat/harnesses crash/endurance
-          crash/full_disk_swarm crash/large_collections crash/large_restore crash/operator_swarm
-          crash/operator_swarm_checks crash/quota crash/swarm_checks libraries)
+          crash/full_disk_swarm crash/large_collections crash/large_restore crash/memory_bound
+          crash/operator_swarm crash/operator_swarm_checks crash/quota crash/swarm_checks libraries)
 # Each of these covers one feature, and tools/dev/check runs it when that feature's code changes.
 mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob compat/loading
           compat/log_loads_in_redis compat/migration_guide compat/newer_commands compat/newer_streams
@@ -93,6 +98,7 @@ mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob compat
           crash/large_volume crash/last_copy crash/row_eviction crash/scripts)
 
 # In a fresh clone ctest knows no durations, and a long suite that starts last would run alone.
+set_cost(200 crash/memory_bound)
 set_cost(100 compat/harnesses crash/full_disk crash/swarm libraries "compat/differential tiered long")
 set_cost(50 cluster/shard_swarm cluster/clients cluster/nemesis "cluster/nemesis stale" compat/eviction compat/events
          crash/large_collections crash/operator_swarm "compat/differential tiered")

@@ -197,6 +197,7 @@ struct CommandContext {
     return may_block;
   }
   bool may_block = false;
+  bool may_stream = false;  // The handler may leave the rest of its reply in Session::reply_rest.
   std::optional<WaitRequest> wait = {};
   // False: the command waited, and whoever runs it now does not have this one of its keys at hand,
   // which was empty when last seen.

@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "engine/config/later_values.h"
+#include "engine/config/memory_rules.h"
 #include "engine/config/storage_rules.h"
 #include "holdfast/check.h"
 #include "holdfast/glob.h"
@@ -101,6 +102,29 @@ void Config::DeriveDefaults() {
   };
   derive("save-writes-rdb", Integer("redis-compatible"));
   derive("max-disk-policy", static_cast<int64_t>(DefaultDiskPolicy(*this)));
+  derive("maxmemory", static_cast<int64_t>(DefaultMaxmemory(*this)));
+  derive("cold-collection-limit", static_cast<int64_t>(DefaultCollectionLimit(*this)));
+}
+
+void Config::TrySetProcessMemory(const ProcessMemory& memory) {
+  const std::unique_lock turn(set_mutex_, std::try_to_lock);
+  if (!turn) return;
+  {
+    const std::lock_guard lock(text_mutex_);
+    process_memory_ = memory;
+  }
+  DeriveDefaults();
+  // The request budget follows the memory even if the limit stays the same.
+  constexpr uint16_t kLimitRow = RowIndex("maxmemory");
+  const Change changes[] = {{{kLimitRow, kRows[kLimitRow].name}, {}, {}}};
+  for (const Call& call : Concerned(changes)) {
+    if (call.watch->follower) call.watch->follower(*this);
+  }
+}
+
+ProcessMemory Config::process_memory() const {
+  const std::lock_guard lock(text_mutex_);
+  return process_memory_;
 }
 
 Value Config::DefaultAt(size_t index) const {

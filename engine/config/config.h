@@ -79,6 +79,15 @@ struct Directives {
   std::vector<std::string> user_places;           // where each of `users` stands: "redis.conf:12"
 };
 
+// What a store knows about the memory of its process. See memory_rules.h.
+struct ProcessMemory {
+  uint64_t available_bytes = 0;  // The cgroup's limit, or else the machine's size. 0 means unknown.
+  bool has_cgroup_limit = false;
+  uint32_t embedded_stores = 0;  // So many stores share the memory. It is 0 in a server.
+
+  bool operator==(const ProcessMemory&) const = default;
+};
+
 // As seen from the directory that the process is in, without . and ..
 std::string AbsolutePath(const std::string& path);
 
@@ -146,6 +155,10 @@ class Config {
   // Before the Db opens: what it is in this store if nothing sets it.
   void SetDefault(ScalarKey key, int64_t value);
   Value DefaultAt(size_t index) const;
+  // Defaults are derived from it, and followers learn of their changes. The call has no effect
+  // while another thread is inside Set, which may be waiting for the caller.
+  void TrySetProcessMemory(const ProcessMemory& memory);
+  ProcessMemory process_memory() const;
   // Who is registered is called for changes of any of `keys`, once per Set.
   [[nodiscard]] Subscription OnChange(std::initializer_list<RowKey> keys, Listener listener);
   [[nodiscard]] Subscription AfterChange(std::initializer_list<RowKey> keys, Follower follower);
@@ -203,6 +216,7 @@ class Config {
   std::array<std::string, kRowCount> texts_;
   std::string conf_path_;
   std::string private_folder_;
+  ProcessMemory process_memory_;  // text_mutex_ guards it too.
   mutable std::mutex set_mutex_;  // guards the rest; taken before text_mutex_
   std::array<std::atomic<int64_t>, kRowCount> default_scalars_;
   std::vector<Watch> watches_;

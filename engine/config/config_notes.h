@@ -67,7 +67,7 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"crash-memcheck-enabled", kNoReport},
     {"use-exit-on-panic", kNoReport},
     {"watchdog-period", "There is no watchdog. Use SLOWLOG and LATENCY to find slow commands."},
-    {"disable-thp", "Transparent huge pages are used unless `maxmemory` is set."},
+    {"disable-thp", "Transparent huge pages are used while the data is far from any memory limit."},
     {"server_cpulist", kNoBinding},
     {"bio_cpulist", kNoBinding},
     {"aof_rewrite_cpulist", kNoBinding},

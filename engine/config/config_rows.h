@@ -156,7 +156,8 @@ inline constexpr ConfigRow kRows[] = {
          "Refuse remote clients as long as the store can be used without a password."),
     Int("maxclients", "", 1, UINT_MAX, 10000, 0, "Maximum number of connected clients."),
     Int("io-threads", "", 0, 128, 0, kImmutable,
-        "Number of threads that serve connections. 0 means one per core."),
+        "Number of threads that serve connections. 0 means one for each core that the process may "
+        "use, but at most one for each 32 MB of `maxmemory` beyond the first four."),
     Bool("io-threads-do-reads", "", false, kImmutable | kInert,
          "Redis 6 and 7: threads read too; here they always do"),
     List("client-output-buffer-limit", "",
@@ -325,7 +326,8 @@ inline constexpr ConfigRow kRows[] = {
     Scalar("maxmemory", ConfigKind::kMemoryOrPercent, ConfigRule::kOfMachine, -100, LLONG_MAX, 0,
            {}, kKeptIfSet,
            "Memory limit, in bytes or as a percentage. A percentage refers to the machine's memory "
-           "or to the cgroup memory limit, whichever is smaller. 0 means no limit."),
+           "or to the cgroup memory limit, whichever is smaller. 0 means no limit. A store that "
+           "spills derives its default from that memory."),
     Enum("maxmemory-policy", "", kMaxmemoryPolicyNames, V(MaxmemoryPolicy::kAllkeysAdaptive),
          kShared | kKeptIfSet,
          "Which keys are evicted from memory first. With `eviction-action drop` the default is "
@@ -364,9 +366,10 @@ inline constexpr ConfigRow kRows[] = {
            "limit. The default does not apply while a disk limit slows or stops writes."),
     Bool("warmup", "", true, 0,
          "After a restart, load the keys that were hot back into memory in the background."),
-    Memory("cold-collection-limit", "", 0, 0, 0,
+    Memory("cold-collection-limit", "", 0, 0, kKeptIfSet,
            "A command that would have to bring more than this many bytes of one collection from "
-           "the cold tier into memory is refused with an OOM error. 0 means no limit."),
+           "the cold tier into memory is refused with an OOM error. With a `maxmemory`, the "
+           "default is half of the request budget. 0 leaves only that budget as the limit."),
     Enum("cold-compression", "", kColdCompressionNames, V(ColdCompression::kZstd), kImmutable,
          "How compactions compress the cold tier. `lz4` makes cold reads faster, and `zstd` takes "
          "less disk space. Files that were written with either can be read."),
@@ -507,7 +510,7 @@ inline constexpr ConfigRow kRows[] = {
     Memory("repl-spool-limit", "", 0, 0, 0,
            "The size of the largest RDB file that a replica accepts, and of the stream that it "
            "keeps on disk while it is behind. 0 means half of the free disk space. It also limits "
-           "the stream that a primary keeps on disk for each new replica, where 0 means the space "
+           "the stream that a primary keeps on disk for each replica, where 0 means the space "
            "that the store does not need."),
     Bool("repl-allow-unsafe-sync", "", false, 0,
          "Let a full synchronization go on, with a warning, if the disk has no room for the new "

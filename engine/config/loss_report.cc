@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "engine/config/config_values.h"
+#include "engine/config/memory_rules.h"
 #include "engine/config/storage_rules.h"
 #include "engine/config/value_text.h"
 
@@ -168,7 +169,8 @@ LossSentence WarnOfImplicitSpill(const Config& config, StoreTraits /*traits*/) {
 // Only the policies of Redis make drop-coldest the default, and only outside a cluster.
 LossSentence WarnOfCacheThatFills(const Config& config, StoreTraits /*traits*/) {
   if (!config.Bool("redis-compatible") || !SpillsWithoutBeingAsked(config)) return {};
-  if (config.Integer("maxmemory") == 0 || config.IsSet("max-disk-policy") || DropsColdKeys(config))
+  if (config.Integer("maxmemory") == 0 || HasDerivedLimit(config) ||
+      config.IsSet("max-disk-policy") || DropsColdKeys(config))
     return {};
   return ProbableMistake(fmt::format(
       "maxmemory-policy is {}, but max-disk-policy is not set and defaults to refuse, so no keys "

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/config/memory_rules.h"
+
 namespace holdfast::config {
 namespace {
 
@@ -56,12 +58,8 @@ bool Spills(const Config& config) {
   return config.Enum<EvictionAction>("eviction-action") == EvictionAction::kSpill;
 }
 
-// The policy was not written for a limit that the container has derived. It only says which keys
-// may be lost, and spilling loses none unless cold keys are deleted.
-bool SpillsAnyKey(const Config& config) {
-  return Spills(config) && !DropsColdKeys(config) && config.Integer("maxmemory") != 0 &&
-         !config.IsChosen("maxmemory");
-}
+// The policy was not written for a derived limit. It only says which keys may be lost.
+bool SpillsAnyKey(const Config& config) { return Spills(config) && HasDerivedLimit(config); }
 
 bool KeepsTier(const Config& config) {
   return Spills(config) || (!config.Bool("appendonly") && PersistsByItself(config));

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -59,6 +60,9 @@ struct StoreParts {
   bool keeps_shared_settings = false;
   // It lets a store without persistence leave the data directory unlocked for other servers.
   bool may_use_private_folder = false;
+  // If it is set, a background thread calls it with the used memory, several times a second while
+  // the store is busy.
+  std::function<void(uint64_t used_bytes)> watch_memory = nullptr;
   // It is never null. Code that fails notes the cause here, for the advice after a failed start.
   std::shared_ptr<FailureCauses> failures = std::make_shared<FailureCauses>();
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "engine/config/memory_rules.h"
 #include "engine/config/storage_rules.h"
 
 namespace holdfast {
@@ -65,6 +66,7 @@ EvictionRules RulesOf(const config::Config& config, bool limited) {
   }
   return {.policy = policy,
           .spills = config::Spills(config),
+          .has_derived_limit = config::HasDerivedLimit(config),
           .may_reject = config::RejectsNewValues(config),
           .use = eviction::StateUseOf(policy, limited),
           .tuning = {.samples = Unsigned(config.Integer("maxmemory-samples")),

@@ -16,8 +16,9 @@ namespace holdfast {
 
 struct EvictionRules {
   eviction::Policy policy;
-  bool spills = false;      // what leaves memory goes to the tier; else it is dropped
-  bool may_reject = false;  // `max-disk-admission` applies.
+  bool spills = false;             // what leaves memory goes to the tier; else it is dropped
+  bool has_derived_limit = false;  // The limit makes writers wait, but refuses none.
+  bool may_reject = false;         // `max-disk-admission` applies.
   eviction::StateUse use = eviction::StateUse::kClock;
   eviction::Tuning tuning;
   int64_t slice_ns = 0;  // that a writer may spend on eviction; negative: no bound

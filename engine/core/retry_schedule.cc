@@ -32,6 +32,7 @@ WakeRule WakeRuleFor(Core& core, WaitReason reason) {
     case WaitReason::kKeys:
     case WaitReason::kOtherThread:
     case WaitReason::kForwarded:
+    case WaitReason::kReader:
       return {};
     case WaitReason::kReplicas:
       return {.signal = &core.feed().progress()};

@@ -214,13 +214,15 @@ Status EmbeddedParts::Prepare(const Options& options) {
     ReportWithoutEffect(options);
     config_.ReportTo(*logger_);
   }
+  memory_share_.emplace(config_);
   parts_ = {.config = &config_,
             .clock = options.clock != nullptr ? options.clock : &clock_,
             .random = options.random != nullptr ? options.random : &random_,
             .file_system = options.file_system != nullptr ? options.file_system : &file_system_,
             .logger = logger_ ? &*logger_ : nullptr,
             .in_memory = directory.empty(),
-            .dialer = &dialer_};
+            .dialer = &dialer_,
+            .watch_memory = [this](uint64_t) { memory_share_->Follow(); }};
   return {};
 }
 

@@ -12,6 +12,7 @@
 #include "engine/core/core.h"
 #include "engine/core/escaping_logger.h"
 #include "engine/embed/level_filter.h"
+#include "engine/embed/memory_share.h"
 #include "engine/embed/uninherited_files.h"
 #include "engine/replication/tcp_dialer.h"
 #include "engine/system_clock.h"
@@ -49,6 +50,7 @@ class EmbeddedParts {
   aof::PosixFileSystem file_system_;
   config::Config config_;
   config::Subscription stays_transient_;
+  std::optional<MemoryShare> memory_share_;
   TcpDialer dialer_{config_};
   StoreParts parts_;
 };

@@ -223,7 +223,7 @@ void RespStream::Close(bool /*after_reply*/) {
 }
 
 void RespStream::Push(BlockRef bytes, uint64_t log_position) {
-  if (mailbox_->Overflows(pubsub::Registry::kMostWaitingBytes)) return Wake();
+  if (mailbox_->Overflows(door_.store().core().pubsub().most_unread_bytes())) return Wake();
   mailbox_->Send({.kind = mail::Letter::Kind::kPush,
                   .session = session_.id,
                   .log_position = log_position,

@@ -10,6 +10,7 @@
 #include "engine/commands/persistence.h"
 #include "engine/commands/replication.h"
 #include "engine/execution/cluster/slot_gate.h"
+#include "engine/execution/memory/command_memory.h"
 #include "engine/execution/script_scheduler.h"
 #include "engine/execution/stages/long_arguments.h"
 #include "engine/execution/stages/park.h"
@@ -162,13 +163,31 @@ std::string SubscribedText(const CommandEntry& entry) {
       entry.spec->name);
 }
 
+// EXEC copies the queued arguments into the log and into the keys. While the budget is exceeded,
+// only short transactions go on.
+bool QueueExceedsBudget(ThreadState& thread, const Session& session, const CommandEntry& entry) {
+  constexpr uint64_t kBytesOfCommand = 160;
+  constexpr uint64_t kCopies = 3;
+  const eviction::RequestBudget& requests = thread.keyspace.requests();
+  const commands::Transaction& transaction = session.transaction;
+  const uint64_t bytes =
+      kCopies * transaction.queued_bytes + kBytesOfCommand * transaction.queue.size();
+  if (bytes <= requests.NegligibleBytes() || EndsTransaction(entry)) [[likely]]
+    return false;
+  return bytes > requests.limit() || TransientRequestBytes(thread.core) > requests.limit();
+}
+
 // For a command that is about to be queued in a transaction.
 bool RejectIfTooLong(ThreadState& thread, Session& session, const PreparedCommand& command,
                      ReplySink& reply) {
   const size_t copies = 1 + (command.entry->Has(commands::kWrite) ? kCopiesOfWrite : 0);
   const std::string_view refusal = RefusalOfLongArguments(*command.entry, command.args, copies);
-  if (!refusal.empty()) Reject(thread, session, command, reply, refusal);
-  return !refusal.empty();
+  if (refusal.empty() && !QueueExceedsBudget(thread, session, *command.entry)) return false;
+  Reject(thread, session, command, reply,
+         refusal.empty() ? "OOM the queued commands exceed the request budget. Use smaller "
+                           "transactions, or give the process more memory."
+                         : refusal);
+  return true;
 }
 
 // A node that will forward a transaction only queues its commands, so its own lack of room refuses

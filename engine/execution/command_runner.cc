@@ -13,6 +13,7 @@
 #include "engine/execution/stages/park.h"
 #include "engine/execution/stages/serve_overdue.h"
 #include "engine/execution/stages/timed_retry.h"
+#include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -44,6 +45,7 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   std::span<const KeyHandle> keys = thread.locker.Lock(session.database, command, args, locks);
   if (!thread.script.MayUse(locks) || !AllServed(keys) || locks.HoldsGate() ||
       thread.execution.overdue_waiters().Any() ||
+      reservations_.MayNeedMuch(session, *command.entry, args) ||
       (KeyLoader::MayBeCold(keys) && !KeyLoader::AllHot(*command.entry, keys))) [[unlikely]] {
     if (const auto outcome = RemoveObstacles(session, command, args, reply, locks, keys))
       return *outcome;
@@ -59,6 +61,8 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   context.in_exec = thread.script.in_exec();
   context.may_wait = is_step ? !thread.script.abortable() : session.load_listener == nullptr;
   context.may_block = session.may_block && !is_step;
+  context.may_stream =
+      command.entry->Has(commands::kListsRange) && !is_step && commands::MayStreamReply(session);
   context.prepared = &prepared_;
   context.outbox = is_step ? &thread.notifier.outbox() : nullptr;
   thread.log.group().set_blocks(blocks_);
@@ -83,8 +87,8 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   return Outcome::kReplied;
 }
 
-// The keys are locked, but a script, a move of slots, an overdue waiter or a cold key may be in the
-// way. Returns nothing once the keys are locked and the command can run.
+// The keys are locked, but a script, a move of slots, an overdue waiter, a lack of memory or a cold
+// key may be in the way. Returns nothing once the keys are locked and the command can run.
 std::optional<Outcome> CommandRunner::RemoveObstacles(Session& session,
                                                       const PreparedCommand& command,
                                                       std::span<const std::string_view> args,
@@ -117,8 +121,17 @@ std::optional<Outcome> CommandRunner::RemoveObstacles(Session& session,
         continue;
       }
     }
-    if (!KeyLoader::MayBeCold(keys) || KeyLoader::AllHot(*command.entry, keys)) return std::nullopt;
-    if (script.abortable()) return park(WaitReason::kOtherThread);
+    const bool all_hot = !KeyLoader::MayBeCold(keys) || KeyLoader::AllHot(*command.entry, keys);
+    if (all_hot && !reservations_.MayNeedMuch(session, *command.entry, args)) return std::nullopt;
+    if (!all_hot && script.abortable()) return park(WaitReason::kOtherThread);
+    thread_.loader.ClearWanted();
+    thread_.loader.WantKeysOf(session.database, *command.entry, args);
+    if (const Reserved reserved = reservations_.Reserve(session, reply);
+        reserved != Reserved::kGranted) {
+      locks.Release();
+      return reserved == Reserved::kWait ? park(WaitReason::kMemory) : Outcome::kReplied;
+    }
+    if (all_hot) return std::nullopt;
     if (!script.running() && memory_.ReaderMustWait(session, *command.entry, keys))
       return park(WaitReason::kMemory);
     if (script.running() && memory_.ScriptMustWait()) {
@@ -126,8 +139,6 @@ std::optional<Outcome> CommandRunner::RemoveObstacles(Session& session,
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
       continue;
     }
-    thread_.loader.ClearWanted();
-    thread_.loader.WantKeysOf(session.database, *command.entry, args);
     const Fetched fetched = thread_.loader.Fetch(session, locks, reply);
     if (fetched == Fetched::kReady) return std::nullopt;
     HF_CHECK(locks.HoldsNothing());

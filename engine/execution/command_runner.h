@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/commands/context.h"
+#include "engine/execution/memory/command_memory.h"
 #include "engine/execution/memory/memory_admission.h"
 #include "engine/execution/stages/committer.h"
 #include "engine/execution/state/prepared_command.h"
@@ -63,6 +64,7 @@ class CommandRunner {
   ThreadState& thread_;
   Committer& committer_;
   MemoryAdmission& memory_;
+  CommandMemory reservations_{thread_};
   std::vector<std::string_view> args_;  // The large arguments point into `blocks_`.
   std::vector<BlockRef> blocks_;
   std::shared_ptr<commands::PreparedWork> prepared_;  // See CommandContext::prepared.

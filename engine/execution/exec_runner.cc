@@ -80,7 +80,18 @@ std::optional<Outcome> HoldUnlessServed(ThreadState& thread, Session& session,
   return HoldForShards(thread, session, exec, verdict, reply);
 }
 
-// Runs each queued command that is still permitted, as one element of the reply.
+// No plan foresees the replies of commands that read single items, so they count once written.
+bool ReserveReplies(ThreadState& thread, const Session& session, eviction::Reservation& reserved,
+                    uint64_t written_bytes) {
+  eviction::RequestBudget& requests = thread.keyspace.requests();
+  if (written_bytes <= requests.NegligibleBytes() || session.is_applier) [[likely]]
+    return true;
+  const uint64_t bytes = written_bytes + written_bytes / 4;
+  return reserved.Raise(requests, bytes - std::min(bytes, session.reserved.wanted()));
+}
+
+// Runs each queued command that is still permitted, as one element of the reply. Once a command has
+// lacked memory, no later one writes, because it could delete what that command should have read.
 template <typename RunOne>
 void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedCommand> queue,
               ReplySink& reply, const RunOne& run_one) {
@@ -88,11 +99,30 @@ void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedComma
   session.transaction.open = false;  // The commands see no open transaction.
   reply.Array(queue.size());
   const uint64_t errors_before = reply.errors();
+  bool has_lacked_memory = false;
+  const uint64_t written_before = reply.WrittenBytes();
+  eviction::Reservation of_replies;
   for (const QueuedCommand& queued : queue) {
+    const CommandEntry& entry = *queued.entry;
+    if (has_lacked_memory && (entry.Has(commands::kWrite) || NeedsScriptLock(entry))) [[unlikely]] {
+      reply.Error("OOM command not run, because an earlier one of the transaction lacked memory");
+      continue;
+    }
+    if (entry.Has(commands::kReadonly) &&
+        !ReserveReplies(thread, session, of_replies, reply.WrittenBytes() - written_before))
+        [[unlikely]] {
+      reply.Error(
+          "OOM command not run, because the transaction's replies exceed the request budget");
+      has_lacked_memory = true;
+      continue;
+    }
     const std::vector<std::string_view> args = ArgumentsOf(queued);
-    const PreparedCommand command{.args = args, .entry = queued.entry, .key = {}};
+    const PreparedCommand command{.args = args, .entry = &entry, .key = {}};
+    const uint64_t errors = reply.errors();
     if (StillAllowed(thread, session, command, reply)) [[likely]]
       run_one(command);
+    if (reply.errors() != errors) [[unlikely]]
+      has_lacked_memory |= reply.error_code() == "OOM" && !NeedsScriptLock(entry);
   }
   session.has_counted = reply.errors() != errors_before;
 }
@@ -159,9 +189,12 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
       continue;
     }
     const bool swaps = locks.HoldsGate() && SwapsDatabases(session.transaction);
-    if (!KeyLoader::MayBeCold(keys) && !swaps) [[likely]]
+    const bool may_read = KeyLoader::MayBeCold(keys) || swaps;
+    if (!may_read && !reservations_.TransactionMayNeedMuch(session)) [[likely]]
       break;
     WantKeysOfTransaction(thread_, session);
+    if (const auto held = HoldUnlessReserved(session, locks, reply)) return *held;
+    if (!may_read) break;
     if (swaps) WantKeysWatchedAcrossSwaps(thread_, session, locks);
     const bool may_step = MayChangeThreads(session, kMayRunOnScriptThread) &&
                           thread_.loader.wanted().size() > kMostKeysAtOnce &&
@@ -183,6 +216,18 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
   thread_.stats.FlushMonitorLines(session);
   ResetTransaction(thread_.keyspace, session);
   return Outcome::kReplied;
+}
+
+// The whole transaction is refused if its replies cannot fit.
+std::optional<Outcome> ExecRunner::HoldUnlessReserved(Session& session, LockedShards& locks,
+                                                      ReplySink& reply) {
+  HF_DCHECK(session.transaction.open && !thread_.script.running());
+  const Reserved reserved = reservations_.Reserve(session, reply);
+  if (reserved == Reserved::kGranted) [[likely]]
+    return std::nullopt;
+  locks.Release();
+  if (reserved == Reserved::kWait) return Park(thread_.core, session, WaitReason::kMemory);
+  return ParkOrFail(session, Fetched::kFailed);
 }
 
 // The locks are released at the end.
@@ -263,6 +308,7 @@ Outcome ExecRunner::RunStepwise(Session& session, const CommandEntry& exec, Repl
 
 void ExecRunner::RunSteps(Session& session, commands::Scripts& scripts, ReplySink& reply) {
   const std::vector<QueuedCommand> queue = std::move(session.transaction.queue);
+  session.reserved.Release();  // Each step reserves for itself.
   thread_.script.set_in_exec(true);
   RunQueue(thread_, session, queue, reply, [&](const PreparedCommand& command) {
     if (!NeedsScriptLock(*command.entry)) {

@@ -6,10 +6,13 @@
 // One thread uses this class.
 #pragma once
 
+#include <optional>
+
 #include <span>
 
 #include "engine/commands/scripts.h"
 #include "engine/execution/admission.h"
+#include "engine/execution/memory/command_memory.h"
 #include "engine/execution/memory/memory_admission.h"
 #include "engine/execution/script_runner.h"
 #include "engine/execution/stages/committer.h"
@@ -35,6 +38,8 @@ class ExecRunner {
  private:
   Outcome LockAndRun(commands::Session& session, const commands::CommandEntry& exec,
                      ReplySink& reply);
+  std::optional<Outcome> HoldUnlessReserved(commands::Session& session,
+                                            keyspace::LockedShards& locks, ReplySink& reply);
   void RunLocked(commands::Session& session, ReplySink& reply, keyspace::LockedShards& locks);
   void RunSteps(commands::Session& session, commands::Scripts& scripts, ReplySink& reply);
   Outcome HandOver(commands::Session& session, const commands::CommandEntry& exec, bool stepwise,
@@ -51,6 +56,7 @@ class ExecRunner {
   MemoryAdmission& memory_;
   Admission& admission_;
   ScriptRunner& scripts_;
+  CommandMemory reservations_{thread_};
 };
 
 }  // namespace holdfast

@@ -1,5 +1,7 @@
 #include "engine/execution/executor.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -200,6 +202,9 @@ Outcome Executor::ExecuteWithReply(Session& session, const PreparedCommand& comm
     memory_.MakeRoomForReads();
     thread_.stats.RestartTimer();
   }
+  if (session.reserved.active() && session.wait.reason != WaitReason::kMemory &&
+      session.wait.reason != WaitReason::kColdKeys) [[unlikely]]
+    session.reserved.Release();
   if (!parked) session.disk_wait_since_ms.reset();
   if (session.caching_given && !parked) [[unlikely]]
     commands::EndCaching(session, command.entry);
@@ -225,6 +230,7 @@ Outcome Executor::ContinueDeferred(Session& session, const PreparedCommand& comm
   if (deferred->Done()) {
     if (deferred->session().wait.reason == WaitReason::kLeader) [[unlikely]]
       return TakeBack(session);
+    if (deferred->HasMoreParts()) return TakeReplyPart(session, reply);
     TakeReply(session, reply, record);
     return Outcome::kReplied;
   }
@@ -280,6 +286,34 @@ Outcome Executor::TakeBack(Session& session) {
   return Park(thread_.core, session, WaitReason::kLeader);
 }
 
+// The next part is produced while this one is being sent, unless the client is behind.
+Outcome Executor::TakeReplyPart(Session& session, ReplySink& reply) {
+  HF_CHECK(session.connection != nullptr && session.takes_reply_in_parts);
+  DeferredCommand& deferred = *session.deferred;
+  deferred.TakePart(reply);
+  session.log_position = std::max(session.log_position, deferred.log_position());
+  if (!session.connection->AcceptsReplyPart())
+    return Park(thread_.core, session, WaitReason::kReader);
+  deferred.BeginNextPart(reply);
+  thread_.execution.offload().Submit(session.deferred);
+  return Park(thread_.core, session, WaitReason::kOtherThread);
+}
+
+// The length of the reply has been sent, so only the end of the connection can report an error.
+void Executor::ProduceReplyPart(DeferredCommand& command) {
+  HF_CHECK(command.has_taken_part() && !command.is_cut_short());
+  std::unique_ptr<commands::ReplyRest>& rest = command.session().reply_rest;
+  const Result<bool> has_more = rest->Continue(command.sink());
+  if (!has_more.value_or(false)) rest.reset();
+  if (has_more) return;
+  command.MarkCutShort();
+  thread_.core.Report(
+      LogLevel::kWarning,
+      fmt::format("The connection of client {} is closed in the middle of a reply to '{}', because "
+                  "the cold tier cannot be read: {}",
+                  command.session().id, command.entry().spec->name, has_more.error().message));
+}
+
 // The command is counted here, with the time that it took on the other thread.
 void Executor::TakeReply(Session& session, ReplySink& reply, CallRecord& record) {
   const std::shared_ptr<DeferredCommand> deferred = std::move(session.deferred);
@@ -291,6 +325,7 @@ void Executor::TakeReply(Session& session, ReplySink& reply, CallRecord& record)
   session.log_position = std::max(session.log_position, deferred->log_position());
   session.written_position = std::max(session.written_position, deferred->written_position());
   session.SetDatabase(deferred->database());
+  session.close_after_reply |= deferred->is_cut_short();
   session.has_counted = deferred->session().has_counted;
   record = {.started_ticks = thread_.batch.cycles().Ticks() - deferred->ticks(),
             .rejected = deferred->refused()};
@@ -300,6 +335,7 @@ void Executor::Refuse(Session& session, const PreparedCommand& command, ReplySin
                       std::string_view error) {
   HF_CHECK(session.deferred == nullptr);
   session.wait = {};
+  session.reserved.Release();
   session.shared.blocked.store(false, std::memory_order_relaxed);
   Reject(thread_, session, command, reply, error);
 }
@@ -331,13 +367,21 @@ bool Executor::StartLoads(Session& session) {
   return ready;
 }
 
-void Executor::ReleaseLoads(Session& session) { thread_.loader.Release(session); }
+void Executor::ReleaseLoads(Session& session) {
+  thread_.loader.Release(session);
+  session.reserved.Release();
+}
 
 // The command was admitted before it was handed over, but it may have to wait or be rejected now.
 bool Executor::RunOffloaded(DeferredCommand& command) {
   HF_CHECK(!command.Done() && !command.waits());
   const uint64_t started = thread_.batch.cycles().Ticks();
   Session& session = command.session();
+  if (command.HasMoreParts()) {
+    ProduceReplyPart(command);
+    command.AddTicks(thread_.batch.cycles().Ticks() - started);
+    return true;
+  }
   const std::vector<std::string_view> args = command.Args();
   PreparedCommand prepared{.args = args, .entry = &command.entry(), .key = {}};
   if (command.entry().one_key) prepared.key = thread_.keyspace.Handle(session.database, args[1]);
@@ -368,6 +412,7 @@ Outcome Executor::ExecuteUnseen(Session& session, const PreparedCommand& command
   std::optional<Outcome> outcome = admission_.Admit(session, command, reply);
   if (!outcome) outcome = Dispatch(session, command, reply);
   FinishCommand();
+  session.reserved.Release();
   return *outcome;
 }
 

@@ -90,8 +90,6 @@ class Executor final {
   void Apply(const commands::Stamp& stamp, commands::Session& session,
              const PreparedCommand& command, ReplySink& reply);
 
-  // Counts memory that the thread holds beside the keys, such as the buffers of connections.
-  void CountBytes(int64_t bytes) { thread_.batch.CountBytes(bytes); }
   commands::ThreadStatistics& statistics() { return thread_.stats.counters(); }
   // The time that this thread has spent on cold reads since BeginTurn.
   uint64_t InlineReadNs() {
@@ -119,6 +117,8 @@ class Executor final {
   Outcome TakeBack(commands::Session& session);
   void TakeReply(commands::Session& session, ReplySink& reply, CallRecord& record);
   void DeleteFoundExpired(Outcome outcome);
+  Outcome TakeReplyPart(commands::Session& session, ReplySink& reply);
+  void ProduceReplyPart(DeferredCommand& command);
   void FinishCommand() {
     committer_.Finish();
     commands_.Reset();

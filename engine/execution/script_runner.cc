@@ -211,6 +211,8 @@ Outcome ScriptRunner::RunUnseenStep(Session& session, const CommandEntry& entry,
   HF_CHECK(outcome == Outcome::kReplied || thread_.script.abortable());
   thread_.loader.Unpin();
   commands_.Reset();
+  if (session.reserved.active()) [[unlikely]]
+    session.in_script ? session.reserved.Release() : session.reserved.Keep();
   return outcome;
 }
 

@@ -67,7 +67,7 @@ void PlanUnknownUse(commands::PlanContext& plan) {
 
 // The pages of a moved collection stay where they are. Most commands use all of a string.
 void PlanMovedValue(commands::PlanContext& plan) {
-  if (IsPlainBytes(plan.view.object()->pages.hold()->kind().type)) PlanUnknownUse(plan);
+  if (IsPlainBytes(plan.type)) PlanUnknownUse(plan);
 }
 
 bool DrawsItems(const commands::QueuedCommand& queued) {

@@ -76,21 +76,25 @@ void KeyInstaller::Loaded(const std::shared_ptr<Load>& load, Result<std::optiona
 }
 
 // Whether a value that was read is thrown away because memory is short. That happens only if all
-// who asked for it can read it again later, and have received their share already.
+// who asked for it can read it again later, and have received their share already, or if its
+// command is going to be refused (LoadSet::LimitValues).
 bool KeyInstaller::Declines(Load& load, const ColdValue& value) {
   constexpr uint64_t kShareOfLeeway = 4;
   HF_DCHECK(load.state == Load::State::kReading);
   if (value.reference || load.waiting.empty() || !keyspace_.budget().limited()) return false;
   keyspace_.read_ahead().NoteRead(value.Bytes());
-  if (load.required) return false;
-  const uint64_t brought =
-      load.waiting.front()->brought_bytes_.fetch_add(value.Bytes(), std::memory_order_relaxed);
-  if (brought <= keyspace_.budget().Leeway() / kShareOfLeeway || !keyspace_.budget().BeyondLeeway())
-    return false;
+  LoadSet& first = *load.waiting.front();
+  const uint64_t brought = (load.required ? first.required_bytes_ : first.brought_bytes_)
+                               .fetch_add(value.Bytes(), std::memory_order_relaxed);
+  const bool has_room = load.required ? brought <= first.most_required_bytes_
+                                      : brought <= keyspace_.budget().Leeway() / kShareOfLeeway ||
+                                            !keyspace_.budget().BeyondLeeway();
+  if (has_room) return false;
   // The header of a hash whose fields expire may be out of date, so it cannot stand for the value.
   if (value.facts.type == memtable::ValueType::kHash &&
       memtable::FirstExpiry(value.View()) != memtable::kNoExpiry)
     return false;
+  if (load.required) return true;
   for (const std::shared_ptr<LoadSet>& set : load.waiting)
     set->declined_.store(true, std::memory_order_relaxed);
   return true;

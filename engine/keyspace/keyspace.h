@@ -27,6 +27,7 @@
 #include "eviction/access_rank.h"
 #include "eviction/access_rule.h"
 #include "eviction/memory_budget.h"
+#include "eviction/request_budget.h"
 #include "eviction/use_history.h"
 #include "memtable/reclaimer.h"
 #include "memtable/table.h"
@@ -64,6 +65,7 @@ class Keyspace {
   std::span<Shard> shards() { return {shards_.get(), options_.shards}; }
   memtable::Reclaimer& reclaimer() { return reclaimer_; }
   eviction::MemoryBudget& budget() { return budget_; }
+  eviction::RequestBudget& requests() { return requests_; }
   ReadAheadAllowance& read_ahead() { return read_ahead_; }
   CacheAdvice& advice() { return advice_; }
   eviction::UseHistory& use_history() { return use_history_; }
@@ -179,6 +181,7 @@ class Keyspace {
   KeyspaceOptions options_;
   uint32_t slot_shift_;
   eviction::MemoryBudget budget_;
+  eviction::RequestBudget requests_{budget_};
   CacheAdvice advice_{budget_};
   eviction::UseHistory use_history_{budget_};
   std::unique_ptr<TierAdmission> admission_ = std::make_unique<TierAdmission>(budget_);

@@ -97,13 +97,18 @@ bool AreMany(std::span<const memtable::MissingPart> missing) {
          });
 }
 
-// A node that is read alone is small, and what is only read ahead does not count.
+// A node that is read alone is small, and what is only read ahead does not count. A plan names a
+// page once for each item that it wants of it.
 uint64_t NeededBytes(std::span<const memtable::MissingPart> missing) {
-  uint64_t bytes = 0;
+  std::vector<std::pair<uint64_t, uint64_t>> needed;
   for (const memtable::MissingPart& part : missing) {
     const bool whole = part.piece.height == 0 || part.extent == memtable::ReadExtent::kSubtree;
-    if (whole && !part.ahead) bytes += part.piece.bytes;
+    if (whole && !part.ahead) needed.emplace_back(part.piece.number, part.piece.bytes);
   }
+  std::ranges::sort(needed);
+  needed.erase(std::ranges::unique(needed).begin(), needed.end());
+  uint64_t bytes = 0;
+  for (const auto& [number, piece_bytes] : needed) bytes += piece_bytes;
   return bytes;
 }
 
@@ -188,12 +193,18 @@ LoadSet::Presence LoadSet::WantPages(Keyspace& keyspace, const KeyHandle& key, c
   HF_CHECK(!started_);
   const std::vector<memtable::MissingPart> missing = MissingPages(keyspace, key, plan);
   if (missing.empty()) return Presence::kThere;
-  const bool is_limited = most_page_bytes_ != 0 && !IsPlainBytes(PartlyCold(key)->type());
-  if (const uint64_t needed = is_limited ? NeededBytes(missing) : 0; needed > most_page_bytes_) {
+  const uint64_t needed = NeededBytes(missing);
+  if (most_page_bytes_ != 0 && needed > most_page_bytes_ &&
+      !IsPlainBytes(PartlyCold(key)->type())) {
     error_ = {ErrorCode::kDenied,
               fmt::format("command needs {} bytes of a collection from disk, which is more than "
                           "'cold-collection-limit' ({})",
                           needed, most_page_bytes_)};
+    return Presence::kFailed;
+  }
+  if (required_bytes_.fetch_add(needed, std::memory_order_relaxed) + needed >
+      most_required_bytes_) {
+    error_ = {ErrorCode::kDenied, {}};
     return Presence::kFailed;
   }
   if (AreMany(missing)) kept_pages_.push_back(Paging::KeepPages(*PartlyCold(key)->object()));
@@ -265,6 +276,7 @@ LoadSet::Presence LoadSet::WantParts(Keyspace& keyspace, const KeyHandle& key,
 
 void LoadSet::InheritPieces(LoadSet& previous) {
   HF_CHECK(!started_ && first_pins_ == SIZE_MAX && previous.to_read_.empty());
+  required_bytes_.fetch_add(previous.required_bytes_.exchange(0), std::memory_order_relaxed);
   std::erase_if(previous.pinned_, [this](std::shared_ptr<Load>& load) {
     if (load->pieces == nullptr) return false;
     pinned_.push_back(load);
@@ -336,6 +348,7 @@ LoadSet::Standing LoadSet::StandingOf(const Keyspace& keyspace, const KeyHandle&
 void LoadSet::Read(const std::shared_ptr<Load>& load, CountedBlock* reference) {
   load->reference = reference != nullptr ? BlockRef::Share(reference) : BlockRef();
   load->required = false;
+  load->most_value_bytes = most_value_bytes_;
   load->reader = this;
   load->reader_index = to_read_.size();
   to_read_.push_back(load);
@@ -419,6 +432,7 @@ void LoadSet::ReleaseFirst(Keyspace& keyspace, SendBack send_back) {
   for (size_t i = 0; i < count; ++i) Unpin(keyspace, *pinned_[i], send_back);
   pinned_.erase(pinned_.begin(), pinned_.begin() + static_cast<std::ptrdiff_t>(count));
   kept_pages_.clear();
+  required_bytes_.store(0, std::memory_order_relaxed);
 }
 
 void LoadSet::Unpin(Keyspace& keyspace, Load& load, SendBack send_back) {

@@ -60,6 +60,8 @@ struct Load {
   Need need = Need::kValue;
   // A long value of another type is not fetched: what names it tells the type.
   std::optional<memtable::ValueType> type;
+  // A longer string is not fetched with its row, so that its reader can reserve memory first.
+  uint64_t most_value_bytes = UINT64_MAX;
   // If set: the key is in memory, and what is to be read is the value that this names. No row is
   // looked at, so no write of the key can be in the way.
   BlockRef reference;
@@ -152,6 +154,17 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   bool declined() const { return declined_.load(std::memory_order_relaxed); }
   // WantPages fails with kDenied if a plan lacks more bytes of one collection. 0 means no limit.
   void LimitPages(uint64_t bytes) { most_page_bytes_ = bytes; }
+  // The values that the set requires may take so much together. Further ones are left in the tier,
+  // and so is a string that is longer than `of_value`, until it is wanted again.
+  void LimitValues(uint64_t together, uint64_t of_value) {
+    most_required_bytes_ = together;
+    most_value_bytes_ = of_value;
+  }
+  // If the first of those limits was exceeded, this returns the size of the values once, or else 0.
+  uint64_t TakeExcess() {
+    const uint64_t bytes = required_bytes_.load(std::memory_order_relaxed);
+    return bytes > most_required_bytes_ ? required_bytes_.exchange(0) : 0;
+  }
   // Keeps a key that is in memory there. Its shard's lock is held.
   void PinResident(Keyspace& keyspace, const KeyHandle& key);
 
@@ -197,6 +210,9 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   bool started_ = false;
   bool optional_ = false;
   uint64_t most_page_bytes_ = 0;
+  uint64_t most_required_bytes_ = UINT64_MAX;
+  uint64_t most_value_bytes_ = UINT64_MAX;
+  std::atomic<uint64_t> required_bytes_{0};
   size_t first_pins_ = SIZE_MAX;            // how many of pinned_ belong to the first command
   uint64_t reserved_bytes_ = 0;             // of the allowance for reading ahead
   std::atomic<uint64_t> brought_bytes_{0};  // of optional values

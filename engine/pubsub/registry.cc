@@ -46,7 +46,7 @@ size_t Registry::Tell(const Topic& topic, const BlockRef& text, uint64_t log_pos
                       mail::Wakeups& wakeups) {
   size_t receivers = 0;
   for (const Hearers& at : topic.hearers) {
-    if (at.mailbox->Overflows(kMostWaitingBytes)) [[unlikely]]
+    if (at.mailbox->Overflows(most_unread_bytes())) [[unlikely]]
       continue;
     if (at.mailbox->waiting_bytes() > kMostWaitingBytes) [[unlikely]]
       somebody_is_behind_.store(true, std::memory_order_relaxed);

@@ -7,6 +7,7 @@
 // of shards, which a publisher may hold, and before those of mailboxes. Nothing here can fail.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -50,6 +51,11 @@ class Registry {
   // kMostWaitingBytes behind. It costs one relaxed atomic load while no thread is that far behind.
   bool MustWait(Kind kind, std::string_view channel);
   static constexpr uint64_t kMostWaitingBytes = uint64_t{32} << 20;
+  // An embedded subscriber loses its subscriptions once its unread messages take more than this.
+  uint64_t most_unread_bytes() const { return most_unread_bytes_.load(std::memory_order_relaxed); }
+  void LimitUnreadBytes(uint64_t bytes) {
+    most_unread_bytes_.store(std::min(bytes, kMostWaitingBytes), std::memory_order_relaxed);
+  }
   // It is notified when a thread that was behind has taken its messages.
   mail::WakeSignal& drained() { return drained_; }
   // A thread calls this after it has taken so many bytes out of its mailbox.
@@ -109,6 +115,7 @@ class Registry {
   int64_t shared_bytes_ = 0;
   int64_t reported_bytes_ = 0;
   std::atomic<size_t> topics_{0};
+  std::atomic<uint64_t> most_unread_bytes_{kMostWaitingBytes};
   std::atomic<bool> somebody_is_behind_{false};
   mail::WakeSignal drained_;
 };

@@ -76,6 +76,11 @@ size_t OutputQueue::Unsent(uint64_t limit, std::span<std::string_view> parts) co
   return filled;
 }
 
+uint64_t OutputQueue::UnsentBytesOfBlock() const {
+  if (pieces_.empty() || !pieces_.front().block) return 0;
+  return pieces_.front().start + pieces_.front().part.size() - sent_;
+}
+
 void OutputQueue::MarkSent(uint64_t bytes) {
   sent_ += bytes;
   HF_CHECK(sent_ <= end());

@@ -48,12 +48,18 @@ class OutputQueue {
   uint64_t UnsentBytes() const { return end() - sent_; }
   // Of them, what AppendShared brought.
   uint64_t SharedBytes() const { return std::min(shared_bytes_, UnsentBytes()); }
+  // What is left of the block that is being sent, which is one long value or message.
+  uint64_t UnsentBytesOfBlock() const;
   // The unsent bytes before position `limit`, in order, as far as `parts` reaches: how many of
   // `parts` were filled.
   size_t Unsent(uint64_t limit, std::span<std::string_view> parts) const;
   void MarkSent(uint64_t bytes);
   // Drops what is unsent; all positions so far count as sent.
   void Drop();
+  // Frees the buffer that an empty queue keeps.
+  void FreeIfEmpty() {
+    if (UnsentBytes() == 0) std::string().swap(text_);
+  }
 
  private:
   struct Piece {

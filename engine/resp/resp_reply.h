@@ -41,6 +41,7 @@ class RespReply final : public ReplySink {
   int Protocol() const override { return protocol_; }
   std::unique_ptr<ReplyRecording> NewRecording() const override;
   void LetOthersGoFirst() override { breather_.emplace(); }
+  uint64_t WrittenBytes() const override { return queue_.end(); }
 
  protected:
   void WriteError(std::string_view text) override;

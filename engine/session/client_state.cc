@@ -69,6 +69,7 @@ int64_t RedirectOf(const Session& session) {
 void ActFor(const Session& session, Session& other) {
   other.may_block = false;
   other.is_applier = session.is_applier;
+  other.has_socket = session.has_socket;
   other.SetDatabase(session.database);
   other.SetProtocol(session.protocol);
   other.shared.no_touch.store(session.shared.no_touch.load(std::memory_order_relaxed),
@@ -86,6 +87,12 @@ void ActFor(const Session& session, Session& other) {
   other.user_as_of = session.user_as_of;
   other.free_as_of = session.free_as_of;
   other.shared.user = session.shared.user;
+}
+
+bool MayStreamReply(const Session& session) {
+  return session.takes_reply_in_parts && !session.transaction.open && !session.subscribed &&
+         session.reply_mode == ReplyMode::kOn &&
+         !session.shared.monitor.load(std::memory_order_relaxed);
 }
 
 std::string PeerAddress(const Session& session) {

@@ -36,6 +36,9 @@ int64_t RedirectOf(const Session& session);
 // Makes `other`, which is new, what runs commands in the name of `session`: with its rights, in its
 // database. It may not wait for keys.
 void ActFor(const Session& session, Session& other);
+// Whether a long reply may be produced in parts, as the client reads them. Nothing else may come
+// between the parts, so this excludes subscribers and monitors.
+bool MayStreamReply(const Session& session);
 // "127.0.0.1:41234", empty for embedded sessions.
 std::string PeerAddress(const Session& session);
 std::string LocalAddress(const Session& session);

@@ -19,6 +19,7 @@
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/wait_table.h"
 #include "engine/keyspace/watch_table.h"
+#include "engine/session/reply_rest.h"
 #include "engine/session/wait.h"
 #include "holdfast/clock.h"
 #include "holdfast/memory.h"
@@ -66,6 +67,9 @@ class ClientConnection {
   // Returns a new descriptor of the socket, through which the caller may send. It returns -1 if the
   // connection is encrypted or has output of its own. Only the connection's thread may call this.
   virtual int DuplicateIdleSocket() { return -1; }
+  // Whether the client has read enough for the next part of a long reply to be produced. Only the
+  // connection's thread may call this.
+  virtual bool AcceptsReplyPart() const { return true; }
 };
 
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkipThis };
@@ -115,6 +119,9 @@ struct SharedSessionState {
   std::atomic<uint64_t> prefix_bytes{0};  // of CLIENT TRACKING
   std::atomic<uint64_t> queued_bytes{0};
   std::atomic<uint64_t> argument_bytes{0};  // of a request of which more is to come
+  // The output that a subscriber or a monitor has left unread, and the part that it shares.
+  std::atomic<uint64_t> unread_bytes{0};
+  std::atomic<uint64_t> unread_shared_bytes{0};
   std::atomic<bool> no_evict{false};
   std::atomic<bool> no_touch{false};
   std::atomic<uint8_t> tracking{0};   // CLIENT TRACKING: TrackingFlag, see tracking.h
@@ -201,8 +208,10 @@ struct Session {
   int64_t script_us = 0;     // its time, once it has asked for it
   bool has_counted = false;  // the error of its reply, when that came up in a script, or EXEC
   bool is_applier = false;   // other stores run its commands, too, and must end up with the same
-  uint64_t user_as_of = 0;   // the generation of acl::Users in which `user` was what it is
-  uint64_t free_as_of = 0;   // in which it may do everything; 0: it may not, or has to log in
+  bool has_socket = false;   // Its replies become RESP bytes on a socket, and not objects.
+  bool takes_reply_in_parts = false;  // See MayStreamReply.
+  uint64_t user_as_of = 0;            // the generation of acl::Users in which `user` was what it is
+  uint64_t free_as_of = 0;  // in which it may do everything; 0: it may not, or has to log in
   ReplyMode reply_mode = ReplyMode::kOn;
   bool close_after_reply = false;  // QUIT, CLIENT KILL of oneself
   bool asked_to_stop = false;      // by SHUTDOWN
@@ -223,6 +232,9 @@ struct Session {
   bool subscribed = false;  // it hears something
   // Its command that another thread answers, or has answered; null: none.
   std::shared_ptr<DeferredCommand> deferred;
+  // Only the session of a deferred command has this, between the parts of its reply.
+  std::unique_ptr<ReplyRest> reply_rest;
+  eviction::Reservation reserved;
   // The newest log position that the replies given so far depend on: they may leave when the log
   // has reached it.
   uint64_t log_position = 0;

@@ -14,6 +14,7 @@ enum class WaitReason : uint8_t {
   kOtherThread,  // Another thread runs the command.
   kReplicas,     // WAIT or WAITAOF waits for replicas, or REPLICAOF for the link.
   kForwarded,    // The leader of the cluster runs the command.
+  kReader,       // The client has to read a part of a long reply before it gets the next.
   // These waits end when a condition of the whole store changes.
   kLogSync,      // WAITAOF waits for a sync of the log.
   kLogBacklog,   // The log cannot take more data yet.

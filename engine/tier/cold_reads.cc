@@ -38,7 +38,8 @@ bool IsAsked(Need need) { return need == Need::kHeader || need == Need::kRow; }
 // Of a long value. (Who looks for a value of another type finds that it is none.)
 bool IsNameEnough(const Load& load, const snapshot::ColdHeader& header) {
   const bool of_another_type = load.type && *load.type != header.type;
-  return load.need == Need::kRow || (of_another_type && !header.fields_expire);
+  const bool is_too_long = IsPlainBytes(header.type) && header.size > load.most_value_bytes;
+  return load.need == Need::kRow || is_too_long || (of_another_type && !header.fields_expire);
 }
 
 snapshot::ReadDepth DepthFor(Need need) {

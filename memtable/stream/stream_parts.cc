@@ -1,10 +1,13 @@
 #include "memtable/stream/stream_parts.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "holdfast/check.h"
 #include "memtable/stream/record_order.h"
 #include "memtable/stream/stream_block.h"
+#include "memtable/tree/stored_value.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -51,6 +54,19 @@ uint64_t EntriesFromStart(std::string_view run, const EntryRange& range) {
 uint64_t RecordsFor(const StreamPart& node, uint64_t entries) {
   const uint64_t per_record = std::max<uint64_t>(node.Entries() / node.child->items, 1);
   return std::min(entries / per_record + 1, node.child->items);
+}
+
+Status ReadPageAt(PageTree& pages, const StreamId& id) {
+  while (true) {
+    const StreamPart part = PartAtKey(pages, RecordKey::Entries(id), true);
+    if (!part.cold()) return {};
+    TreeResidency residency(pages);
+    std::optional<TreeGap> gap = residency.FirstGap(part.first, part.first + 1);
+    HF_CHECK(gap.has_value());
+    const TreeHold& hold = *pages.hold();
+    const auto parts = HF_TRY(hold.source().Read(hold, {&gap->piece, 1}, ReadExtent::kPiece));
+    residency.Fill(*gap, parts.front());
+  }
 }
 
 }  // namespace
@@ -109,6 +125,19 @@ EntrySpan SpanOfEntries(const PageTree& pages, const EntryRange& range) {
     span.exact &= !part.cold();
   }
   return span;
+}
+
+Result<uint64_t> CountEntries(PageTree& pages, const EntryRange& range) {
+  HF_TRY_STATUS(ReadPageAt(pages, range.first));
+  HF_TRY_STATUS(ReadPageAt(pages, range.last));
+  const StreamPart stop = PartAtKey(pages, RecordKey::Entries(range.stop()), true);
+  EntryRange reversed = range;
+  reversed.backwards = !range.backwards;
+  const uint64_t beyond = stop.Entries() - EntriesFromStart(stop.run(), reversed);
+  const uint64_t most = range.count == 0 ? UINT64_MAX - beyond : range.count;
+  EntryRange longer = range;
+  longer.count = most + beyond;
+  return std::min(most, SpanOfEntries(pages, longer).entries - beyond);
 }
 
 }  // namespace holdfast::memtable

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "holdfast/result.h"
 #include "memtable/stream/stream_id.h"
 #include "memtable/stream/stream_record.h"
 #include "memtable/tree/page_tree.h"
@@ -52,5 +53,8 @@ struct EntrySpan {
 };
 // The range must not be empty.
 EntrySpan SpanOfEntries(const PageTree& pages, const EntryRange& range);
+// Returns the exact number of entries that a walk of the range gives. The range must not be empty.
+// Unlike the other functions, this reads the pages at both its ends into the tree, on this thread.
+Result<uint64_t> CountEntries(PageTree& pages, const EntryRange& range);
 
 }  // namespace holdfast::memtable

@@ -50,6 +50,34 @@ bool ColdBytesFit(const TreeNode& node, const RankRange& range, uint64_t& room) 
   });
 }
 
+bool AddSize(const TreeNode& node, const RankRange& range, uint64_t most_bytes, RangeSize& size) {
+  return ForEachOverlap(node, range, [&](const Overlap& overlap) {
+    const TreeChild& child = *overlap.child;
+    if (!child.cold() && node.level > 0)
+      return AddSize(NodeOf(child), overlap.part, most_bytes, size);
+    const uint64_t whole =
+        child.cold() ? child.stored_bytes : static_cast<const CountedBlock*>(child.below)->size;
+    const uint64_t bytes = std::min(whole, (whole / child.items + 1) * overlap.part.size());
+    size.items += overlap.part.size();
+    size.bytes += bytes;
+    if (child.cold()) size.cold_bytes += bytes;
+    return size.bytes <= most_bytes;
+  });
+}
+
+uint64_t UnsharedBytesBelow(const TreeChild& child, uint8_t height) {
+  if (child.cold()) return 0;
+  if (height == 0) {
+    const auto& page = *static_cast<const CountedBlock*>(child.below);
+    return page.Shared() ? 0 : page.AllocatedBytes();
+  }
+  const TreeNode& node = NodeOf(child);
+  if (node.Shared()) return 0;
+  uint64_t bytes = AllocatedBytesOf(node);
+  for (const TreeChild& below : node.all()) bytes += UnsharedBytesBelow(below, node.level);
+  return bytes;
+}
+
 class RangeWalk {
  public:
   RangeWalk(const TreeHold* hold, const VisitPage& visit) : hold_(hold), visit_(visit) {}
@@ -113,6 +141,16 @@ class RangeWalk {
 bool ColdBytesExceed(const PageTree& tree, const RankRange& range, uint64_t most) {
   if (!tree.HasColdParts() || most == UINT64_MAX) return false;
   return !ColdBytesFit(NodeOf(tree.root()), range, most);
+}
+
+RangeSize SizeOfRange(const PageTree& tree, const RankRange& range, uint64_t most_bytes) {
+  RangeSize size;
+  if (!tree.empty()) AddSize(NodeOf(tree.root()), range, most_bytes, size);
+  return size;
+}
+
+uint64_t UnsharedBytes(const PageTree& tree) {
+  return tree.empty() ? 0 : UnsharedBytesBelow(tree.root(), tree.height());
 }
 
 Status WalkRange(const PageTree& tree, const RankRange& range, const VisitPage& visit) {

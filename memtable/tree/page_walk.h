@@ -25,6 +25,16 @@ struct RankRange {
 // only partly in the range, its items are assumed to be of equal size. Nothing is read.
 bool ColdBytesExceed(const PageTree& tree, const RankRange& range, uint64_t most);
 
+struct RangeSize {
+  uint64_t items = 0;
+  uint64_t bytes = 0;
+  uint64_t cold_bytes = 0;  // These are among `bytes`.
+};
+// Estimates the size of a range in the same way. It stops counting soon after `most_bytes`.
+RangeSize SizeOfRange(const PageTree& tree, const RankRange& range, uint64_t most_bytes);
+// The memory of the parts that no other tree shares.
+uint64_t UnsharedBytes(const PageTree& tree);
+
 // `part` is the part of the range that lies in the page, counted from the page's first item. The
 // function returns false to end the walk.
 using VisitPage = std::function<bool(std::string_view run, const RankRange& part)>;

@@ -20,6 +20,13 @@ PageWants::PageWants(Collection& collection, Arrivals arrivals)
   TreeResidency(collection_.second).ForgetFaults();
 }
 
+PageWants PageWants::Measuring(Collection& collection, uint64_t most_bytes) {
+  HF_CHECK(most_bytes != 0);
+  PageWants wants(collection, [](uint64_t) -> const TreePart* { return nullptr; });
+  wants.most_measured_bytes_ = most_bytes;
+  return wants;
+}
+
 // Returns whether the gap was filled.
 bool PageWants::Bring(PageTree& tree, TreeGap gap, ReadExtent extent, ReadAhead ahead) {
   TreeResidency residency(tree);
@@ -53,6 +60,15 @@ bool PageWants::Key(WhichTree which, uint64_t hash) {
 
 bool PageWants::Ranks(WhichTree which, uint64_t first, uint64_t end, ReadAhead ahead) {
   PageTree& tree = Tree(which);
+  if (is_measuring()) [[unlikely]] {
+    const RangeSize size = SizeOfRange(tree, {.first = first, .end = end}, most_measured_bytes_);
+    measured_.cold_bytes += size.cold_bytes;
+    if (which == WhichTree::kFirst) {
+      measured_.items += size.items;
+      measured_.bytes += size.bytes;
+    }
+    return !TreeResidency(tree).FirstGap(first, end);
+  }
   bool complete = true;
   uint64_t from = first;
   while (const std::optional<TreeGap> gap = TreeResidency(tree).FirstGap(from, end)) {

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "memtable/tree/collection.h"
+#include "memtable/tree/page_walk.h"
 #include "memtable/tree/stored_value.h"
 #include "memtable/tree/tree_residency.h"
 
@@ -40,6 +41,11 @@ class PageWants {
   // Returns the part with this number if it has been read, or else null.
   using Arrivals = std::function<const TreePart*(uint64_t number)>;
   PageWants(Collection& collection, Arrivals arrivals);
+  // Such an object brings in no part. It adds up the ranges of the first tree that are wanted,
+  // until they exceed `most_bytes`. The collection need not have cold parts.
+  static PageWants Measuring(Collection& collection, uint64_t most_bytes);
+  bool is_measuring() const { return most_measured_bytes_ != 0; }
+  const RangeSize& measured() const { return measured_; }
 
   // Wants the page that has, or would get, the name with this hash.
   bool Key(WhichTree which, uint64_t hash);
@@ -65,6 +71,8 @@ class PageWants {
   Collection& collection_;
   const Arrivals arrivals_;
   std::vector<MissingPart> missing_;
+  uint64_t most_measured_bytes_ = 0;
+  RangeSize measured_;
 };
 
 }  // namespace holdfast::memtable

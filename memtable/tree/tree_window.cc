@@ -140,8 +140,15 @@ void TreeWindow::Slide() {
 
 const char* TreeWindow::Keep(std::string_view bytes) {
   constexpr size_t kChunkBytes = size_t{16} << 10;
-  if (kept_.empty() || kept_.back().capacity() - kept_.back().size() < bytes.size())
-    kept_.emplace_back().reserve(std::max(kChunkBytes, bytes.size()));
+  ++unreported_items_;
+  if (kept_.empty() || kept_.back().capacity() - kept_.back().size() < bytes.size()) {
+    const size_t chunk_bytes = std::max(kChunkBytes, bytes.size());
+    if (options_.on_kept != nullptr) {
+      Status allowed = options_.on_kept(chunk_bytes, std::exchange(unreported_items_, 0));
+      if (!allowed) throw FailedWindowRead{std::move(allowed.error())};
+    }
+    kept_.emplace_back().reserve(chunk_bytes);
+  }
   std::string& chunk = kept_.back();
   chunk.append(bytes);
   return chunk.data() + chunk.size() - bytes.size();

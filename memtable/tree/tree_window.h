@@ -37,6 +37,9 @@ class TreeWindow {
     uint64_t changed_bytes = kUsualBytes;
     // Lands the changed pages of an image. If it is empty or fails, they stay in memory.
     std::function<Status(const CollectionImage&)> land = nullptr;
+    // It is called with the size and the number of the items that Keep has copied since the last
+    // call. An error ends the work, as a failed read does.
+    std::function<Status(uint64_t bytes, uint64_t items)> on_kept = nullptr;
   };
 
   // The copy is backed by the tier, and outlives the window.
@@ -82,6 +85,7 @@ class TreeWindow {
   uint64_t settled_bytes_;  // The trees had this size after the last landing.
   std::array<Sequence, 2> sequences_;
   std::deque<std::string> kept_;
+  uint64_t unreported_items_ = 0;
 };
 
 // Calls `work`, and returns the error of the read that has interrupted it, if any.

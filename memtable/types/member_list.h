@@ -27,6 +27,7 @@ class MemberList {
   void Arrange(std::span<const CollectionView> sets);
 
   size_t size() const { return members_.size(); }
+  size_t bytes() const { return run_bytes_; }
   bool all_integers() const { return all_integers_; }
   const char* operator[](size_t index) const { return members_[index].item; }
 

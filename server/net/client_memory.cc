@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <bit>
+#include <numeric>
 #include <string>
+#include <utility>
 
 #include "engine/config/config.h"
 #include "engine/session/client_state.h"
@@ -51,8 +53,34 @@ uint64_t ClientMemory::Limit() const {
   return ClientMemoryLimit(configured, budget.limited() ? budget.limit() : 0);
 }
 
-void ClientMemory::Evict(const std::function<bool(uint64_t id)>& at_hand,
-                         const std::function<void(uint64_t id)>& disconnect) {
+bool ClientMemory::MessagesOverLimit() const {
+  const int64_t unread = unread_.load(std::memory_order_relaxed);
+  return unread > 0 && std::cmp_greater(unread, store_.keyspace().requests().UnreadMessageLimit());
+}
+
+// A message that several listeners share takes its memory once, so each gets a part of that.
+std::vector<uint64_t> ClientMemory::SlowestListeners() const {
+  std::vector<ClientBytes> listeners;
+  std::vector<uint64_t> shared;
+  store_.clients().ForEach([&](const commands::Session& session) {
+    const uint64_t unread = session.shared.unread_bytes.load(std::memory_order_relaxed);
+    if (unread == 0) return;
+    shared.push_back(
+        std::min(unread, session.shared.unread_shared_bytes.load(std::memory_order_relaxed)));
+    listeners.push_back(
+        {.id = session.id, .bytes = unread - shared.back(), .leaving = session.shared.Leaves()});
+  });
+  const uint64_t all_shared = std::accumulate(shared.begin(), shared.end(), uint64_t{1});
+  const double part =
+      static_cast<double>(std::min(all_shared, store_.core().pubsub().SharedBytes())) /
+      static_cast<double>(all_shared);
+  for (size_t i = 0; i < listeners.size(); ++i)
+    listeners[i].bytes += static_cast<uint64_t>(static_cast<double>(shared[i]) * part);
+  return ClientsToEvict(std::move(listeners), store_.keyspace().requests().UnreadMessageLimit());
+}
+
+std::vector<uint64_t> ClientMemory::LargestClients(
+    const std::function<bool(uint64_t id)>& at_hand) const {
   std::vector<ClientBytes> clients;
   store_.clients().ForEach([&](const commands::Session& session) {
     // An embedded session has no connection, or one without a socket.
@@ -64,8 +92,13 @@ void ClientMemory::Evict(const std::function<bool(uint64_t id)>& at_hand,
                        .at_hand = at_hand(session.id)});
   });
   const uint64_t limit = Limit();
-  if (limit == 0) return;
-  for (const uint64_t id : ClientsToEvict(std::move(clients), limit)) {
+  return ClientsToEvict(std::move(clients), limit != 0 ? limit : UINT64_MAX);
+}
+
+void ClientMemory::Evict(const std::function<bool(uint64_t id)>& at_hand,
+                         const std::function<void(uint64_t id)>& disconnect) {
+  const bool of_messages = !BuffersOverLimit();
+  for (const uint64_t id : of_messages ? SlowestListeners() : LargestClients(at_hand)) {
     std::string line;  // empty: another thread came first
     store_.clients().Visit(id, [&](commands::Session& session) {
       if (!commands::Clients::LetGo(session)) return;
@@ -73,7 +106,10 @@ void ClientMemory::Evict(const std::function<bool(uint64_t id)>& at_hand,
       if (!at_hand(id)) session.connection->Close(false);
     });
     if (line.empty()) continue;
-    logger_.Write(LogLevel::kNotice, "Evicting client: " + line);
+    logger_.Write(LogLevel::kNotice,
+                  (of_messages ? "Evicting a client that does not read its messages: "
+                               : "Evicting client: ") +
+                      line);
     store_.statistics().evicted_clients.fetch_add(1, std::memory_order_relaxed);
     if (at_hand(id)) disconnect(id);
   }

@@ -34,6 +34,7 @@ Connection::Connection(ConnectionSet& owner, int fd, ConnectionAddresses address
   session_.load_listener = this;
   session_.mailbox = owner.inbox().mailbox();
   session_.subscriber = this;
+  session_.has_socket = session_.takes_reply_in_parts = true;
   session_.always_forwards = addresses_.plain_port || addresses_.socket_pair;
 }
 
@@ -78,7 +79,7 @@ ssize_t Connection::ReceiveOnce(char* room, size_t size) {
 }
 
 void Connection::FailProtocol() {
-  if (closing || parked) return;  // an earlier request already ended or holds the connection
+  if (!RunsRequests()) return;  // an earlier request already ended or holds the connection
   reply().Error("ERR " + input_.error());
   closing = true;
 }
@@ -88,7 +89,19 @@ void Connection::DropParsedInput() {
   PublishSizes();
 }
 
+void Connection::ShrinkBuffers() {
+  // The links to other nodes refer to offsets in the input.
+  if (forwarding_.links == nullptr) input_.DropParsed();
+  if (input_.BytesOfIncompleteRequest() == 0 && input_.Pending().size() <= input_.capacity() / 4)
+    input_.ShrinkToFit();
+  output_.FreeIfEmpty();
+  PublishSizes();
+}
+
+bool Connection::AcceptsReplyPart() const { return UnsentBytes() <= owner_->ReplyWindow(); }
+
 void Connection::DropRoom() {
+  output_.FreeIfEmpty();
   if (!input_.FreeIfEmpty()) return;
   if (channel_ != nullptr) channel_->DropRoom();
   PublishSizes();
@@ -184,15 +197,25 @@ void Connection::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
 void Connection::PublishSizes() {
   output_.PublishSizes(channel_ == nullptr ? 0 : channel_->UnsentBytes());
   input_.PublishSizes(session_.shared.argument_bytes);
-  const uint64_t shared = output_.SharedBytes();
-  const uint64_t bytes = sizeof(Connection) + output_.UnsentBytes() - shared + input_.capacity() +
-                         forwarding_.incoming_bytes + output_.PostponedBytes() +
-                         pubsub::Subscriber::bytes() +
-                         (channel_ == nullptr ? 0 : channel_->HeldBytes()) +
-                         (InTunnel() ? tunnel_socket_->HeldBytes() : 0) +
-                         session_.shared.queued_bytes.load(std::memory_order_relaxed) +
-                         session_.shared.watch_bytes.load(std::memory_order_relaxed) +
-                         session_.shared.prefix_bytes.load(std::memory_order_relaxed);
+  const uint64_t oversized = flow.upload == FlowState::Upload::kOversized ? input_.capacity() : 0;
+  if (oversized != counted_oversized_) [[unlikely]] {
+    owner_->budget().AddOversizedRequest(
+        static_cast<int64_t>(oversized - std::exchange(counted_oversized_, oversized)));
+  }
+  const uint64_t shared = output_.SharedBytes() + oversized;
+  // The pieces of an output that has to wait are not full, and the first is partly sent.
+  const uint64_t copied = output_.UnsentBytes() - output_.SharedBytes();
+  const uint64_t spare =
+      wants_write_ ? copied / 4 + std::min<uint64_t>(2 * copied, 2 * OutputQueue::kPieceBytes) : 0;
+  const uint64_t bytes =
+      sizeof(Connection) + output_.UnsentBytes() + input_.capacity() - shared +
+      flow.retained_bytes + spare + (session_.deferred != nullptr ? sizeof(DeferredCommand) : 0) +
+      forwarding_.incoming_bytes + output_.PostponedBytes() + pubsub::Subscriber::bytes() +
+      (channel_ == nullptr ? 0 : channel_->HeldBytes()) +
+      (InTunnel() ? tunnel_socket_->HeldBytes() : 0) +
+      session_.shared.queued_bytes.load(std::memory_order_relaxed) +
+      session_.shared.watch_bytes.load(std::memory_order_relaxed) +
+      session_.shared.prefix_bytes.load(std::memory_order_relaxed);
   if (bytes == counted_bytes_ && shared == counted_shared_) return;
   owner_->meter().CountBuffers(static_cast<int64_t>(bytes - counted_bytes_),
                                static_cast<int64_t>(shared - counted_shared_));

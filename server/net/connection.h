@@ -20,6 +20,7 @@
 #include "engine/session/shutdown_receiver.h"
 #include "server/net/connection_input.h"
 #include "server/net/connection_output.h"
+#include "server/net/flow_state.h"
 #include "server/net/forward/forwarding_state.h"
 #include "server/net/held_command.h"
 #include "server/net/peer/tunnel_socket.h"
@@ -88,11 +89,20 @@ class Connection final : public commands::ClientConnection,
   // Takes what the socket has, up to a bound. False: the peer is gone, or has said all.
   bool Receive();
   // Then what has run is still answered once the log has it; nothing else is waited for.
-  void EndInput() { (output_.WaitsForLog() ? closing : broken) = true; }
+  // The requests and replies that flow control has held back are exceptions.
+  void EndInput() {
+    if (flow.pause != FlowState::Pause::kNone || output_.InPartialReply()) {
+      flow.input_ended = true;
+    } else {
+      (output_.WaitsForLog() || flow.was_held_back ? closing : broken) = true;
+    }
+  }
   // Answers the parser's error and closes.
   void FailProtocol();
   // All requests handed out so far are done with: their bytes may be overwritten.
   void DropParsedInput();
+
+  bool RunsRequests() const { return !closing && !parked && flow.pause == FlowState::Pause::kNone; }
 
   // Nobody listens any more: replies are thrown away from now on.
   void StopTalking() { unheard_ = true; }
@@ -106,11 +116,13 @@ class Connection final : public commands::ClientConnection,
   // Of what is unsent, what the client would get now if it read.
   uint64_t BytesHeldByClient() const { return UnsentBytes() - output_.BytesWaitingForLog(); }
   bool HearsOthers() const { return total() > 0 || forwarding_.subscribed_on_leader; }
-  // Its forwarded replies wait for the client, which may not read before it has sent all its
-  // requests. So these are received although the connection is parked.
+  // A long reply or forwarded replies wait for the client, which may not read before it has sent
+  // all its requests. So these are received although the connection is parked.
   bool BuffersRequests() const {
-    return forwarding_.waits_for_client && parked && !closing && !held.client_ended() &&
-           session_.wait.reason == commands::WaitReason::kForwarded;
+    if (!parked || closing || held.client_ended()) return false;
+    if (session_.wait.reason == commands::WaitReason::kForwarded)
+      return forwarding_.waits_for_client;
+    return output_.InPartialReply() && flow.reads && !InTunnel();
   }
   // On its way out.
   using pubsub::Subscriber::Leave;
@@ -121,6 +133,8 @@ class Connection final : public commands::ClientConnection,
   void DropOutput();
   // Of an idle client: gives back buffers that hold nothing.
   void DropRoom();
+  // Frees the unused parts of its buffers.
+  void ShrinkBuffers();
   // Tells others what the buffers hold now. Send and DropParsedInput do so as well.
   void PublishSizes();
 
@@ -140,6 +154,7 @@ class Connection final : public commands::ClientConnection,
   int DuplicateIdleSocket() override {
     return channel_ == nullptr && OutputEmpty() ? KeepSocket() : -1;
   }
+  bool AcceptsReplyPart() const override;
   void Close(bool after_reply) override;
   void Push(BlockRef bytes, uint64_t log_position) override;
   // ShutdownReceiver
@@ -159,6 +174,7 @@ class Connection final : public commands::ClientConnection,
   int64_t output_over_soft_since_ms = 0;  // of the monotonic clock; 0: it is not
   uint64_t answered_write = 0;            // The session's written_position when it last got output.
   PipelineReadAhead read_ahead;
+  FlowState flow;
   // The owner of a shared store is stopping, and says so after this connection's last reply.
   bool gets_handover_notice = false;
 
@@ -171,6 +187,7 @@ class Connection final : public commands::ClientConnection,
   // Of buffers, as last told to the thread; the second of what others share.
   uint64_t counted_bytes_ = 0;
   uint64_t counted_shared_ = 0;
+  uint64_t counted_oversized_ = 0;
 
   ConnectionSet* owner_;
   const int fd_;

@@ -1,6 +1,7 @@
 #include "server/net/connection_input.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "holdfast/check.h"
 
@@ -39,6 +40,8 @@ void ConnectionInput::Commit(size_t bytes) {
 ConnectionInput::Outcome ConnectionInput::Next(aof::Request& request) {
   if (offset_ == size_) return Outcome::kIncomplete;
   const Outcome outcome = parser_.Parse(Pending(), request);
+  is_incomplete_ = outcome == Outcome::kIncomplete;
+  has_parsed_ |= outcome == Outcome::kComplete;
   if (outcome != Outcome::kError) offset_ += parser_.consumed();
   return outcome;
 }
@@ -46,6 +49,7 @@ ConnectionInput::Outcome ConnectionInput::Next(aof::Request& request) {
 void ConnectionInput::PutBack(size_t offset) {
   HF_CHECK(offset <= offset_);
   offset_ = offset;
+  is_incomplete_ = false;
   parser_ = aof::RequestParser(parser_.limits());
 }
 
@@ -59,11 +63,19 @@ void ConnectionInput::DropParsed() {
   if (offset_ == size_) {
     offset_ = size_ = 0;
     if (buffer_.size() > kKeptBytes) std::string().swap(buffer_);
-  } else if (offset_ > 0) {
-    buffer_.erase(0, offset_);
-    size_ -= offset_;
-    offset_ = 0;
+    return;
   }
+  // A long pipeline that runs bit by bit would otherwise be moved again and again.
+  const size_t pending = size_ - offset_;
+  if (offset_ == 0 || (pending > kKeptBytes && offset_ < pending / 2)) return;
+  std::memmove(buffer_.data(), buffer_.data() + offset_, pending);
+  size_ = pending;
+  offset_ = 0;
+  if (buffer_.size() > kKeptBytes + 4 * std::max(size_, BytesOfIncompleteRequest())) ShrinkToFit();
+}
+
+void ConnectionInput::ShrinkToFit() {
+  if (buffer_.size() > size_) std::string(buffer_, 0, size_).swap(buffer_);
 }
 
 bool ConnectionInput::FreeIfEmpty() {

@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "aof/format/request_parser.h"
 
@@ -43,8 +44,16 @@ class ConnectionInput {
 
   // Discards the requests that Next has returned. This invalidates all offsets.
   void DropParsed();
+  // Returns true if Next has returned a request since the last call.
+  bool TakeHasParsed() { return std::exchange(has_parsed_, false); }
   // Frees the buffer if it holds no input. Returns true if that released memory.
   bool FreeIfEmpty();
+  // Frees all of the buffer that is not in use. Offsets stay valid.
+  void ShrinkToFit();
+  // The size that the request which is being received has at least, or 0 if there is none.
+  uint64_t BytesOfIncompleteRequest() const {
+    return is_incomplete_ ? size_ - offset_ + parser_.bytes_missing() : 0;
+  }
   size_t capacity() const { return buffer_.size(); }
 
   // Updates the published sizes. The parsed part of an incomplete request does not count as query
@@ -65,6 +74,8 @@ class ConnectionInput {
   size_t size_ = 0;
   size_t offset_ = 0;
   uint64_t pipeline_ = 0;
+  bool is_incomplete_ = false;  // The parser waits for the rest of a request.
+  bool has_parsed_ = false;
   bool was_filled_ = false;  // The last read may have left input in the socket.
   std::atomic<uint64_t> published_bytes_{0};
   std::atomic<uint64_t> published_free_bytes_{0};

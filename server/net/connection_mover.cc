@@ -9,7 +9,8 @@ namespace {
 // No list of the loop may refer to the connection, and no other thread may know its mailbox.
 bool CanMoveNow(Connection& connection) {
   const commands::Session& session = connection.session();
-  const bool is_busy = connection.parked || connection.resumed || connection.waiting ||
+  const bool is_busy = connection.parked || connection.resumed || !connection.flow.reads ||
+                       connection.flow.pause != FlowState::Pause::kNone || connection.waiting ||
                        connection.in_turn || connection.reads_on || connection.InHandshake() ||
                        !connection.OutputEmpty() || session.loads != nullptr ||
                        session.deferred != nullptr ||

@@ -40,10 +40,9 @@ bool ConnectionOutput::Seal(uint64_t position) {
 }
 
 void ConnectionOutput::Release(uint64_t covered) {
-  while (!waits_.empty() && waits_.front().position <= covered) {
-    released_ = waits_.front().end;
-    waits_.pop_front();
-  }
+  auto wait = waits_.begin();
+  for (; wait != waits_.end() && wait->position <= covered; ++wait) released_ = wait->end;
+  waits_.erase(waits_.begin(), wait);
 }
 
 void ConnectionOutput::Fail(uint64_t covered, std::string replacement) {

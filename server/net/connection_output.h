@@ -9,10 +9,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/mail/mailbox.h"
 #include "engine/resp/held_pushes.h"
@@ -43,6 +43,7 @@ class ConnectionOutput {
     in_partial_reply_ = true;
     queue_.Append(bytes);
   }
+  void BeginPartialReply() { in_partial_reply_ = true; }
   void EndPartialReply();
   bool InPartialReply() const { return in_partial_reply_; }
   size_t PostponedBytes() const { return postponed_.size(); }
@@ -68,7 +69,10 @@ class ConnectionOutput {
     return queue_.Unsent(released_, parts);
   }
   void MarkSent(uint64_t bytes) { queue_.MarkSent(bytes); }
+  void FreeIfEmpty() { queue_.FreeIfEmpty(); }
 
+  uint64_t sent() const { return queue_.sent(); }
+  uint64_t UnsentBytesOfBlock() const { return queue_.UnsentBytesOfBlock(); }
   uint64_t UnsentBytes() const { return queue_.UnsentBytes(); }
   // The unsent bytes of messages whose memory is shared with other connections.
   uint64_t SharedBytes() const { return queue_.SharedBytes(); }
@@ -102,7 +106,7 @@ class ConnectionOutput {
   HeldPushes held_;
   uint64_t sealed_ = 0;  // This and released_ are positions in the queue.
   uint64_t released_ = 0;
-  std::deque<Wait> waits_;
+  std::vector<Wait> waits_;  // An empty std::deque would take 600 bytes.
   bool in_partial_reply_ = false;
   std::string postponed_;  // These invalidations follow the partial reply.
   bool failed_ = false;

@@ -1,5 +1,6 @@
 #include "server/net/connection_set.h"
 
+#include <algorithm>
 #include <atomic>
 #include <utility>
 
@@ -57,6 +58,7 @@ Connection& ConnectionSet::Attach(std::unique_ptr<Connection> connection) {
 void ConnectionSet::Erase(Connection& connection) {
   HF_DCHECK(!connection.in_turn);
   const uint64_t id = connection.session().id;
+  SetUnreadBytes(connection, 0);
   store_.clients().Remove(connection.session());
   connection.Leave();
   HF_CHECK(by_session_id_.erase(id) == 1);
@@ -95,6 +97,29 @@ bool ConnectionSet::LargeOutputOverLimit(Connection& connection) const {
   return over_s > static_cast<int64_t>(limit.soft_seconds);
 }
 
+// A limit that the operator has set on the output must be reachable, as it is in Redis.
+uint64_t ConnectionSet::ReplyWindow() const {
+  const config::OutputBufferLimit limit = store_.config().OutputLimit(config::ClientClass::kNormal);
+  const uint64_t chosen = std::max({limit.hard_bytes, limit.soft_bytes, client_memory_.Limit()});
+  return budget().ReplyWindow() + (chosen <= budget().limit() / 4 ? chosen : 0);
+}
+
+// The message that is being sent does not count, because it may be of any length.
+uint64_t ConnectionSet::UnreadBytesOf(Connection& connection) {
+  const bool listens = connection.HearsOthers() ||
+                       connection.session().shared.monitor.load(std::memory_order_relaxed);
+  if (!listens || !connection.WantsWrite()) return 0;
+  const uint64_t held = connection.BytesHeldByClient();
+  return held - std::min(held, connection.output().UnsentBytesOfBlock());
+}
+
+void ConnectionSet::SetUnreadBytes(Connection& connection, uint64_t bytes) {
+  commands::SharedSessionState& shared = connection.session().shared;
+  shared.unread_shared_bytes.store(connection.output().SharedBytes(), std::memory_order_relaxed);
+  const uint64_t before = shared.unread_bytes.exchange(bytes, std::memory_order_relaxed);
+  if (bytes != before) client_memory_.AddUnread(static_cast<int64_t>(bytes - before));
+}
+
 void ConnectionSet::Evict() {
   client_memory_.Evict([this](uint64_t id) { return by_session_id_.contains(id); },
                        [this](uint64_t id) {
@@ -119,7 +144,11 @@ std::vector<Connection*> ConnectionSet::Sweep() {
     const bool listens = connection->HearsOthers() || shared.IsReplica() ||
                          shared.monitor.load(std::memory_order_relaxed);
     // The timeout of a twin is that of its client, which the client's own node enforces.
-    const bool waits = connection->parked && !connection->forwarding().waits_for_client;
+    const bool waits_for_client =
+        connection->forwarding().waits_for_client || connection->output().InPartialReply();
+    const bool waits = (connection->parked && !waits_for_client) ||
+                       connection->flow.upload == FlowState::Upload::kWaiting ||
+                       connection->flow.pause == FlowState::Pause::kAllOutput;
     const bool exempt = waits || listens || connection->forwarding().has_origin();
     const bool idle = timeout_ms > 0 && idle_ms > timeout_ms && !exempt;
     const bool stuck = connection->InHandshake() && idle_ms > kHandshakeMs;

@@ -30,6 +30,7 @@ class ConnectionSet {
 
   Inbox& inbox() { return inbox_; }
   TrafficMeter& meter() { return meter_; }
+  eviction::RequestBudget& budget() const { return store_.keyspace().requests(); }
   // This is null unless the store is embedded.
   HostProgram* host() const { return host_; }
   // Returns the host if it shares the store with other processes, and null otherwise.
@@ -87,6 +88,14 @@ class ConnectionSet {
     if (client_memory_.OverLimit()) [[unlikely]]
       Evict();
   }
+  // A connection gets no further reply while it has more unsent output than this.
+  uint64_t ReplyWindow() const;
+  // Publishes how far a subscriber or a monitor is behind, after its output has been sent.
+  void CountUnreadMessages(Connection& connection) {
+    if (connection.WantsWrite() ||
+        connection.session().shared.unread_bytes.load(std::memory_order_relaxed) != 0) [[unlikely]]
+      SetUnreadBytes(connection, UnreadBytesOf(connection));
+  }
   // Frees the buffers of idle connections. Returns those that must be closed because they were idle
   // for too long or do not read their output.
   std::vector<Connection*> Sweep();
@@ -94,6 +103,8 @@ class ConnectionSet {
  private:
   bool LargeOutputOverLimit(Connection& connection) const;
   void Evict();
+  static uint64_t UnreadBytesOf(Connection& connection);
+  void SetUnreadBytes(Connection& connection, uint64_t bytes);
 
   Store& store_;
   ClientMemory& client_memory_;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/execution/stages/deferred_command.h"
+#include "engine/session/client_state.h"
 #include "holdfast/check.h"
 #include "server/net/forward/twin_server.h"
 
@@ -80,6 +81,7 @@ EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context
       handshakes_(store, connections_),
       log_waiters_(store.core().log(), connections_),
       parked_(store, connections_),
+      flow_(store, client_memory.flow(), connections_, parked_),
       forwarder_({.store = store,
                   .executor = executor_,
                   .connections = connections_,
@@ -92,7 +94,7 @@ EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context
                   .outcomes = twin_outcomes,
                   .failure_log = forwarding_failure_log_,
                   .request_turn = [this] { RequestTurn(); }}),
-      runner_(store, executor_, connections_, parked_, forwarder_),
+      runner_(store, executor_, connections_, parked_, flow_, forwarder_),
       standby_(context, [this] { OnTakeover(); }),
       // A listener of an embedded store must stop within its timeout, even if the disk hangs.
       syncer_(store.core().log(), store.clock(), standby_, host == nullptr),
@@ -163,6 +165,7 @@ void EventLoop::Close(Connection& connection) {
   executor_.ResetTransaction(connection.session());
   log_waiters_.Forget(connection);
   parked_.Forget(connection);
+  flow_.Forget(connection);
   handshakes_.Forget(connection);
   if (connection.reads_on) HF_CHECK(std::erase(unread_, &connection) == 1);
   ConnectionCounts& counts = connection.addresses().movable ? mover_->spare().counts() : counts_;
@@ -209,7 +212,7 @@ std::vector<int> EventLoop::CloseAll() {
   HF_DCHECK(unread_.empty() && !parked_.AnyResumed());
   // Publishers on other threads may be waiting until this thread has taken its messages.
   while (inbox_.HasLetters()) inbox_.Read([](const mail::Letter&) {});
-  ChargeBudget();
+  ChargeBudget(0);
   return std::exchange(shutdown_sockets_, {});
 }
 
@@ -267,12 +270,24 @@ void EventLoop::Cron() {
     AnswerTouched();
   }
   for (Connection* connection : connections_.Sweep()) Close(*connection);
+  for (Connection* connection : flow_.Sweep()) EndOverBudget(*connection);
   connections_.EvictIfOverLimit();
   AnswerTouched();
-  ChargeBudget();
+  ChargeBudget(0);
   if (mover_ != nullptr) mover_->Rebalance();
-  executor_.CountBytes(store_.core().pubsub().TakeGrowth());
+  connections_.budget().AddBuffers(store_.core().pubsub().TakeGrowth());
+  if (HasWork()) inbox_.mailbox()->Wake();
   ArmRetryTimer();
+}
+
+void EventLoop::EndOverBudget(Connection& connection) {
+  store_.core().Report(
+      LogLevel::kNotice,
+      "Closing a client, because its buffers exceed the request budget: " +
+          commands::ClientLine(connection.session(), store_.clock().MonotonicMs()));
+  store_.statistics().evicted_clients.fetch_add(1, std::memory_order_relaxed);
+  connection.broken = connection.closing = true;
+  connections_.Touch(connection);
 }
 
 void EventLoop::RunTurns() {
@@ -357,11 +372,16 @@ bool EventLoop::Turn() {
   answered_in_turn_ = 0;
   executor_.BeginTurn();
   runner_.BeginTurn();
+  const bool has_postponed = flow_.BeginIteration();
   handshakes_.BeginTurn();
   scripts_.BeginTurn();
   // Messages that were sent before these requests arrived must precede their replies.
   if (inbox_.HasLetters()) [[unlikely]]
     ReadLetters();
+  if (has_postponed) [[unlikely]] {
+    runner_.GatherResumed();
+    runner_.RunBatch();
+  }
   if (!unread_.empty()) [[unlikely]]
     ReadBufferedInput();
   for (int i = 0; i < ready; ++i) {
@@ -398,17 +418,29 @@ void EventLoop::OnSocket(Connection& connection, uint32_t events) {
   if ((events & (EPOLLIN | kGoneEvents)) == 0 || connection.has_read) return;
   if (connection.InHandshake() && !handshakes_.Continue(connection)) return;
   if (connection.BuffersRequests()) [[unlikely]] {
-    if (!connection.Receive()) parked_.NotePeerGone(connection);
+    if (connection.Receive()) {
+      if (flow_.HasTooMuchInput(connection)) EndOverBudget(connection);
+    } else if (connection.output().InPartialReply() && connection.session().deferred != nullptr) {
+      connection.EndInput();
+    } else {
+      parked_.NotePeerGone(connection);
+    }
   } else if (!connection.poll().interest().requests) {
     if ((events & kGoneEvents) != 0) parked_.NotePeerGone(connection);
+    if (connection.flow.upload == FlowState::Upload::kWaiting)
+      connection.broken |= (events & (EPOLLHUP | EPOLLERR)) != 0;
     if (connection.poll().interest().tls_close) parked_.CheckForTlsClose(connection);
   } else if (connection.resumed && !connection.input().Pending().empty()) {
     // The rest of its pipeline runs first, because reading the end of the input would discard it.
     return;
   } else if (!ReceiveRequests(connection)) {
     connection.EndInput();
-  } else if (connections_.OverInputLimit(connection)) {
+  } else if (connection.flow.pause == FlowState::Pause::kNone &&
+             connections_.OverInputLimit(connection)) {
+    // Redis would have run the requests of a paused pipeline, so only the budget limits those.
     connection.broken = true;
+  } else if (flow_.HasTooMuchInput(connection)) {
+    EndOverBudget(connection);
   } else {
     connections_.EvictIfOverLimit();  // As in Redis, this comes before an oversized request runs.
     if (!connection.broken) runner_.Gather(connection);
@@ -486,7 +518,10 @@ void EventLoop::OnLetter(const mail::Letter& letter) {
 void EventLoop::AnswerTouched() {
   connections_.TakeTouched([this](Connection& connection) {
     connection.has_read = false;
-    if (!connection.parked) connection.DropParsedInput();
+    if (!connection.parked) {
+      connection.DropParsedInput();
+      if (connection.input().TakeHasParsed()) flow_.EndUpload(connection);
+    }
     SendReplies(connection);
   });
   tunnel_client_.Flush();
@@ -503,6 +538,7 @@ void EventLoop::SendReplies(Connection& connection) {
       !parked_.ContinueWithoutReplies(connection))
     return Close(connection);
   if (has_new_output) NoteNewOutput(connection);
+  flow_.AfterSending(connection);
   if (connection.WantsWrite() && connection.InTunnel()) awaits_credit_ = true;
   if (connection.closing && connection.OutputEmpty()) {
     if (!connection.gets_handover_notice || connection.output().failed()) return Close(connection);
@@ -529,6 +565,8 @@ void EventLoop::NoteNewOutput(Connection& connection) {
 
 // Buffers are charged only after sending. No key should be evicted for replies that the kernel
 // takes in the same turn, or for the replies of a client that is disconnected because of them.
-void EventLoop::ChargeBudget() { executor_.CountBytes(connections_.meter().TakeUnbudgetedBytes()); }
+void EventLoop::ChargeBudget(int64_t grain) {
+  connections_.budget().AddBuffers(connections_.meter().TakeUnbudgetedBytes(grain));
+}
 
 }  // namespace holdfast::server

@@ -31,6 +31,7 @@
 #include "server/net/connection_counts.h"
 #include "server/net/connection_mover.h"
 #include "server/net/connection_set.h"
+#include "server/net/flow_control.h"
 #include "server/net/forward/dial_queue.h"
 #include "server/net/forward/forwarder.h"
 #include "server/net/host_program.h"
@@ -108,7 +109,8 @@ class EventLoop {
   void AnswerLogWaiters();
   void SendReplies(Connection& connection);
   void NoteNewOutput(Connection& connection);
-  void ChargeBudget();
+  void ChargeBudget(int64_t grain = ClientMemory::kGrain);
+  void EndOverBudget(Connection& connection);
   void Close(Connection& connection);
 
   Store& store_;
@@ -127,6 +129,7 @@ class EventLoop {
   TlsHandshakes handshakes_;
   LogWaiters log_waiters_;
   ParkedConnections parked_;
+  FlowControl flow_;
   Forwarder forwarder_;
   RequestRunner runner_;
   StandbyThread standby_;

@@ -72,6 +72,10 @@ void ParkedConnections::Resume(Connection& connection) {
   if (!std::exchange(connection.resumed, true)) resumed_.push_back(&connection);
 }
 
+void ParkedConnections::ResumeAfter(Connection& connection, int64_t delay_ns) {
+  schedule_.RetryBy(connection.session().id, store_.clock().MonotonicNs() + delay_ns);
+}
+
 void ParkedConnections::ResumeDue(int64_t timer_ns) {
   ResumeAll(schedule_.TakeDue(store_.clock().MonotonicNs(), timer_ns));
 }
@@ -79,7 +83,8 @@ void ParkedConnections::ResumeDue(int64_t timer_ns) {
 void ParkedConnections::ResumeAll(const std::vector<RetrySchedule::Due>& due) {
   for (const RetrySchedule::Due& each : due) {
     Connection* connection = connections_.Find(each.id);
-    HF_CHECK(connection != nullptr);
+    // It has gone on before its ResumeAfter was due, and has then moved to another thread.
+    if (connection == nullptr) continue;
     connection->held.probed_for = each.probed_for;
     Resume(*connection);
   }
@@ -119,8 +124,12 @@ void ParkedConnections::CheckForTlsClose(Connection& connection) {
 }
 
 bool ParkedConnections::ContinueWithoutReplies(Connection& connection) {
-  if ((!connection.parked && !connection.resumed) || connection.closing) return false;
+  const bool is_paused = connection.flow.pause != FlowState::Pause::kNone;
+  if ((!connection.parked && !connection.resumed && !is_paused) || connection.closing ||
+      connection.output().InPartialReply())
+    return false;
   connection.StopTalking();
+  if (is_paused) connection.DropOutput();
   NotePeerGone(connection);
   return !connection.broken;
 }
@@ -128,6 +137,7 @@ bool ParkedConnections::ContinueWithoutReplies(Connection& connection) {
 bool ParkedConnections::Abandoned(Connection& connection) const {
   const commands::Session& session = connection.session();
   if (session.shared.Leaves()) return true;
+  if (connection.output().InPartialReply()) return false;  // A failed send ends it.
   // The leader runs a forwarded command at once, unless it has reported that the command blocks.
   if (session.wait.reason == WaitReason::kForwarded)
     return connection.held.client_ended() && session.shared.blocked.load(std::memory_order_relaxed);
@@ -149,6 +159,7 @@ bool ParkedConnections::RedisWouldHold(Connection& connection) const {
     case WaitReason::kColdKeys:
     case WaitReason::kOtherThread:
     case WaitReason::kForwarded:
+    case WaitReason::kReader:
       return false;
     case WaitReason::kPause:
     case WaitReason::kLogBacklog:

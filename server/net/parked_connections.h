@@ -31,6 +31,7 @@ class ParkedConnections {
   void Forget(Connection& connection);
 
   void Resume(Connection& connection);
+  void ResumeAfter(Connection& connection, int64_t delay_ns);
   // The event loop calls ResumeDue at next_retry_ns(), and when it gets a kRetry letter.
   int64_t next_retry_ns() const { return schedule_.next_ns(); }
   void ResumeDue(int64_t timer_ns = 0);

@@ -35,13 +35,15 @@ class Poller {
   // because its input would only pile up, but it is watched for the departure of its client.
   // Writing is watched only while the socket is full.
   void Update(Connection& connection) const {
-    const bool watching = connection.parked && !connection.held.client_ended();
-    const PollInterest wanted{.requests = !connection.parked && !connection.closing,
-                              .writable = connection.WantsWrite(),
-                              .disconnect = watching,
-                              .tls_close = watching && connection.channel() != nullptr &&
-                                           connection.channel()->MayLookAhead(),
-                              .buffering = connection.BuffersRequests()};
+    const bool watching = connection.parked && !connection.held.client_ended() &&
+                          !connection.output().InPartialReply();
+    const PollInterest wanted{
+        .requests = !connection.parked && !connection.closing && connection.flow.reads,
+        .writable = connection.WantsWrite(),
+        .disconnect = watching,
+        .tls_close =
+            watching && connection.channel() != nullptr && connection.channel()->MayLookAhead(),
+        .buffering = connection.BuffersRequests()};
     const bool waits_for_cold_keys =
         connection.parked && connection.session().wait.reason == commands::WaitReason::kColdKeys;
     if (connection.poll().Update(wanted, waits_for_cold_keys) && !connection.InTunnel())

@@ -17,7 +17,8 @@ namespace holdfast::server {
 void RequestRunner::Gather(Connection& connection) {
   commands::Session& session = connection.session();
   connection.input().SetLimits(RefreshLoginAndLimits(store_.core(), session));
-  while (!connection.closing && !connection.parked) {
+  connection.flow.pause = FlowState::Pause::kNone;
+  while (connection.RunsRequests()) {
     HF_DCHECK(batch_size_ < kBatch);
     Work& work = batch_[batch_size_];
     work.offset = connection.input().offset();
@@ -72,19 +73,25 @@ void RequestRunner::OnReady(Connection& connection) {
     executor_.Prepare(session, command);
     connection.parked = false;
     Run(work, command);
-    if (connection.parked) return;  // The other thread has found that the slot has moved.
+    // A part of a long reply has to be sent, or the other thread has found that the slot has moved.
+    if (connection.parked) return connections_.Touch(connection);
   }
   parked_.Resume(connection);
 }
 
 void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
   Connection& connection = *work.connection;
-  if (connection.closing || connection.parked) return;  // An earlier request of the batch did this.
+  if (!connection.RunsRequests()) return;  // An earlier request of the batch did this.
   commands::Session& session = connection.session();
   if (session.shared.Leaves()) [[unlikely]]
     return;  // Another thread has killed the client, and its letter is on the way.
   if (IsHttpRequest(command)) [[unlikely]]
     return RejectBrowser(connection);
+  if (flow_.Pauses(connection, command, work.offset)) [[unlikely]] {
+    connection.input().PutBack(work.offset);
+    return executor_.ReleaseLoads(session);
+  }
+  const uint64_t unsent = connection.UnsentBytes();
   const bool authenticated = session.authenticated;
   while ((in_cluster_ ? ExecuteInCluster(work, command) : Execute(connection, command)) ==
          Outcome::kParked) [[unlikely]] {
@@ -94,22 +101,30 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
     sharing_host_->AfterCommand(*command.entry);
   if (connection.held.holds()) [[unlikely]]
     parked_.NoteCompleted(connection);
+  if (connection.output().InPartialReply()) [[unlikely]] {
+    connection.output().EndPartialReply();
+    connection.flow.retained_bytes = 0;
+  }
   connection.output().FinishReply();
   connection.read_ahead.OnCompleted(executor_, session);
-  // The large replies of a pipeline must not pile up until the iteration ends, and no output that
-  // exceeds a limit may be sent.
-  if (connection.UnsentBytes() > large_output_bytes_) {
-    if (connections_.OverOutputLimit(connection)) {
-      connection.broken = connection.closing = true;
-      connection.DropOutput();
-      return;
-    }
-    connection.PublishSizes();
-    connections_.EvictIfOverLimit();
-  }
+  flow_.NoteReply(connection.UnsentBytes() - unsent);
+  if (connection.UnsentBytes() > large_output_bytes_ && DropsOverLimit(connection)) return;
   if (session.authenticated != authenticated)
     connection.input().SetLimits(RequestLimitsFor(store_.core(), session));
   if (session.close_after_reply) connection.closing = true;
+}
+
+// The large replies of a pipeline must not pile up until the iteration ends, and no output that
+// exceeds a limit may be sent.
+bool RequestRunner::DropsOverLimit(Connection& connection) {
+  if (connections_.OverOutputLimit(connection)) {
+    connection.broken = connection.closing = true;
+    connection.DropOutput();
+    return true;
+  }
+  connection.PublishSizes();
+  connections_.EvictIfOverLimit();
+  return false;
 }
 
 Outcome RequestRunner::Execute(Connection& connection, const PreparedCommand& command) {
@@ -207,6 +222,10 @@ void RequestRunner::Park(const Work& work, const PreparedCommand& command) {
   // The entry is null if an added command was removed while another thread was running it.
   HF_CHECK(command.entry != nullptr || session.deferred != nullptr);
   parked_.Park(connection, command.entry != nullptr ? *command.entry : session.deferred->entry());
+  if (session.deferred == nullptr || !session.deferred->has_taken_part()) [[likely]]
+    return;
+  connection.output().BeginPartialReply();
+  DropsOverLimit(connection);
 }
 
 void RequestRunner::RejectBrowser(Connection& connection) {

@@ -15,6 +15,7 @@
 #include "engine/store.h"
 #include "server/net/connection.h"
 #include "server/net/connection_set.h"
+#include "server/net/flow_control.h"
 #include "server/net/forward/forwarder.h"
 #include "server/net/parked_connections.h"
 #include "server/net/reminder.h"
@@ -24,11 +25,12 @@ namespace holdfast::server {
 class RequestRunner {
  public:
   RequestRunner(Store& store, Executor& executor, ConnectionSet& connections,
-                ParkedConnections& parked, Forwarder& forwarder)
+                ParkedConnections& parked, FlowControl& flow, Forwarder& forwarder)
       : store_(store),
         executor_(executor),
         connections_(connections),
         parked_(parked),
+        flow_(flow),
         forwarder_(forwarder),
         sharing_host_(connections.SharingHost()),
         in_cluster_(store.services().cluster != nullptr) {}
@@ -66,12 +68,14 @@ class RequestRunner {
   bool ResumesBlockedCommand(Connection& connection);
   bool ReadColdKeys(const Work& work);
   void Park(const Work& work, const PreparedCommand& command);
+  bool DropsOverLimit(Connection& connection);
   void RejectBrowser(Connection& connection);
 
   Store& store_;
   Executor& executor_;
   ConnectionSet& connections_;
   ParkedConnections& parked_;
+  FlowControl& flow_;
   Forwarder& forwarder_;
   HostProgram* const sharing_host_;
   const bool in_cluster_;

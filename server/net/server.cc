@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "engine/store.h"
+#include "engine/support/thread_count.h"
 #include "engine/support/uninherited_socket.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
@@ -56,7 +57,7 @@ Server::Server(Store& store, config::Config& config, Logger& logger, ServerOptio
                                                   options_.peer_tls, twin_outcomes_));
   // In a cluster, connections cannot move, because their links to the leader belong to a thread.
   const bool is_standalone = !options_.peer_tls && options_.host == nullptr;
-  const bool uses_all_cores = threads_.size() >= std::max(std::thread::hardware_concurrency(), 2U);
+  const bool uses_all_cores = threads_.size() >= std::max<uint64_t>(UsableProcessors(), 2);
   if (is_standalone && uses_all_cores && config.Integer("io-threads") == 0) {
     spare_ = std::make_unique<SpareThread>(threads_.size(), threads_.back()->counts());
     for (size_t i = 0; i < threads_.size(); ++i) threads_[i]->UseSpareThread(*spare_, i);

@@ -1,8 +1,9 @@
 // Counts the traffic and the buffer memory of one I/O thread's connections. Memory is reported in
-// batches, both to `maxmemory-clients` and to the store's memory budget.
+// batches, both to `maxmemory-clients` and to the store's request budget.
 #pragma once
 
 #include <cstdint>
+#include <cstdlib>
 #include <utility>
 
 #include "engine/stats/statistics.h"
@@ -34,8 +35,10 @@ class TrafficMeter {
       return;
     client_memory_.Add(std::exchange(unreported_bytes_, 0));
   }
-  // Returns the growth that the caller must now charge to the budget.
-  int64_t TakeUnbudgetedBytes() { return std::exchange(unbudgeted_bytes_, 0); }
+  // Returns the growth that the caller must now charge to the budget. Less than a grain can wait.
+  int64_t TakeUnbudgetedBytes(int64_t grain) {
+    return std::abs(unbudgeted_bytes_) > grain ? std::exchange(unbudgeted_bytes_, 0) : 0;
+  }
 
  private:
   commands::ThreadStatistics& statistics_;

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <string>
@@ -11,11 +10,7 @@
 #include <vector>
 
 #include "engine/persistence/directory/data_directory.h"
-#include "engine/support/group_memory_limit.h"
-#include "engine/support/machine_memory.h"
-#include "engine/support/resident_size.h"
 #include "holdfast/check.h"
-#include "server/process/container_check.h"
 #include "server/process/data_owner.h"
 
 namespace holdfast::server {
@@ -40,31 +35,15 @@ bool RunsInContainerImage() {
   return value != nullptr && std::string_view(value) == "1";
 }
 
-// The last quarter is left to the page cache, and to what the bound of the resident size omits.
-uint64_t ContainerMaxmemory(uint64_t cgroup_bytes, uint64_t machine_bytes) {
-  if (cgroup_bytes >= machine_bytes) return 0;
-  const uint64_t three_quarters = cgroup_bytes / 4 * 3 >> 20 << 20;
-  return std::max(kLeastAdvisedMaxmemory,
-                  std::min(MaxmemoryThatFits(cgroup_bytes), three_quarters));
-}
-
 void ApplyContainerSettings(config::Config& config) {
   if (!config.IsSet("bind") && IsMeantForTheNetwork(config))
     HF_CHECK(config.SetFromEnvironment("bind", std::vector<std::string>{"*", "-::*"}));
-  // CONFIG REWRITE does not save a default, so the value follows the limit of the next container.
-  config.SetDefault("maxmemory", static_cast<int64_t>(
-                                     ContainerMaxmemory(GroupMemoryLimit(), MachineMemoryBytes())));
   // A container ends with its first process.
   HF_CHECK(config.SetFromEnvironment("daemonize", std::vector<std::string>{"no"}));
 }
 
 void ReportContainerSettings(const config::Config& config, Logger& log) {
   if (!RunsInContainerImage()) return;
-  if (!config.IsSet("maxmemory") && config.Integer("maxmemory") != 0) {
-    log.Write(LogLevel::kNotice,
-              fmt::format("maxmemory is {}mb, because the container may use {} MiB",
-                          config.Integer("maxmemory") >> 20, GroupMemoryLimit() >> 20));
-  }
   if (!config.IsSet("bind")) {
     log.Write(LogLevel::kWarning,
               "There is no password, so the server accepts no connections from outside the "

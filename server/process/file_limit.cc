@@ -6,8 +6,9 @@
 #include <algorithm>
 #include <thread>
 
+#include "engine/config/memory_rules.h"
 #include "engine/config/storage_rules.h"
-#include "engine/support/group_memory_limit.h"
+#include "engine/support/thread_count.h"
 
 namespace holdfast::server {
 namespace {
@@ -68,13 +69,11 @@ uint64_t MostClients(const config::Config& config, uint64_t limit) {
 size_t IoThreadCount(const config::Config& config) {
   const int64_t wanted = config.Integer("io-threads");
   if (wanted > 0) return static_cast<size_t>(wanted);
-  constexpr unsigned kMost = 128;  // as the parameter has it
-  // More threads than the process gets time for would wait for each other.
-  const auto processors = static_cast<unsigned>(std::min<uint64_t>(GroupProcessors(), kMost));
-  // And a small limit of open files is theirs no more than the tier's.
+  constexpr uint64_t kMost = 128;  // as the parameter has it
+  // The threads must not take more of a small limit on open files than the tier does.
   const uint64_t of_files = HighestFileLimit() / kTierShare / kFilesOfIoThread;
-  const auto most = static_cast<unsigned>(std::clamp<uint64_t>(of_files, 1, kMost));
-  return std::clamp(std::min(std::thread::hardware_concurrency(), processors), 1u, most);
+  return std::clamp<uint64_t>(std::min(ThreadCount(config::MaxmemoryBytes(config)), of_files), 1,
+                              kMost);
 }
 
 uint64_t FilesForClients(uint64_t limit, size_t io_threads, bool keeps_tier) {

@@ -173,7 +173,7 @@ def python_client(port):
         expect("rename", client.rename("py:a", "py:b"))
         expect("info", client.info()["redis_version"].startswith("7."))
         expect("info keyspace", client.info("keyspace")["db0"]["keys"] == 1)
-        expect("config", client.config_get("maxmemory") == {"maxmemory": "0"})
+        expect("config", client.config_get("timeout") == {"timeout": "0"})
         expect("client list", len(client.client_list()) >= 1)
         expect("dbsize", client.dbsize() == 1)
         expect("time", client.time()[0] > 1e9)

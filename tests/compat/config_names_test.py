@@ -50,6 +50,7 @@ OTHER_DEFAULT = {
     "appendonly": "durable unless told otherwise",
     "bind": "loopback unless told otherwise",
     "io-threads": "0: one per core",
+    "maxmemory": "derived from the cgroup or the machine",
     "maxmemory-policy": "where nothing is lost by it, eviction is what a limit means",
     "syslog-ident": "our name",
 }

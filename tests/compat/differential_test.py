@@ -31,9 +31,10 @@ from harness.server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, REPOSITORY, S
 from scenarios import section_steps
 from server_grammar import FAMILIES, Generator
 
-# The policy is Redis's default, and not ours.
+# The limit and the policy are Redis's defaults, and not ours.
 FLAGS = ["--enable-debug-command", "yes", "--slowlog-log-slower-than", "-1",
          "--latency-monitor-threshold", "0", "--maxmemory-policy", "noeviction", *PROMPT_TIMEOUTS,
+         "--maxmemory", "0",
          "--maxclients", "500"]  # where files are few each leaves its clients another part of them
 
 # redis-server 7.0 has no listpacks of members: so ours names the encodings of sets as it does.

@@ -38,6 +38,8 @@ OURS_ALONE = {
     "durability": "what a crash leaves: the log by its policy, a snapshot, nothing",
     "history_earliest_time": "how far back aof-check can restore",
     "history_bytes": "the disk space that this takes",
+    "request_budget_bytes": "Redis has no budget for requests",
+    "request_budget_used_bytes": "Redis has no budget for requests",
     "repl_spool_bytes": "Redis keeps the stream for a new replica in memory",
     **{"backup_" + name: "Redis has no BACKUP TO" for name in (
         "in_progress", "current_perc", "current_duration_sec", "eta_seconds", "last_status",

@@ -127,8 +127,9 @@ def case_help(binary, folder):
         expect(arguments, ended.returncode == 0 and ended.stdout == usage)
     listed = usage.partition("defaults:\n")[2].partition("All parameters are listed in")[0]
     defaults = dict(re.findall(r"^  ([a-z-]+) (.+?)(?:  .*)?$", listed, re.MULTILINE))
-    expect("the help lists maxmemory: %s" % defaults, "maxmemory" in defaults)
+    expect("the help lists maxmemory: %s" % defaults, defaults.pop("maxmemory") == "(derived)")
     with ServerProcess(binary, tls=False) as server, server.connect() as client:
+        expect("maxmemory is derived", int(parameter(client, "maxmemory")) > 0)
         for name in defaults.keys() - {"port", "bind", "dir"}:  # The test has set these three.
             expect("the default of " + name, parameter(client, name) == defaults[name].strip('"'))
 

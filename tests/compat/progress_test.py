@@ -53,7 +53,8 @@ def case_start_line(binary, folder):
 
 def case_start_warnings(binary, _):
     for flags, part in [
-            ("", "nothing is evicted without maxmemory"),
+            ("", "Further data moves to the disk"),
+            ("--maxmemory 0", "nothing is evicted without maxmemory"),
             ("--appendonly no --maxmemory 1gb --max-disk 2gb", "up to max-disk 2gb"),
             ("--max-disk-policy drop-coldest", "are deleted before the files fill the volume"),
             ("--maxmemory 50% --maxmemory-policy noeviction", "maxmemory 50% of"),

@@ -36,6 +36,8 @@ ALLOWED: dict[str, str] = {
     r"holdfast::.*DestroyInSecondRound\(void\*\)::is_second_round": "the state of an ending thread",
     # engine/embed/uninherited_files.cc
     r"holdfast::.*FilesOfStores::OfProcess\(\)::files": "fork() belongs to the process",
+    # engine/embed/memory_share.cc
+    r"holdfast::.*StoresWithDerivedLimit\(\)::stores": "the memory limit belongs to the process",
     # engine/support/host_lookup.cc
     r"holdfast::.*HostQueries::OfProcess\(\)::queries": "a look-up may outlive every store",
     # engine/support/uninherited_socket.cc

@@ -514,6 +514,7 @@ ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
         "engine/execution/admission.*",
         "engine/execution/stages/blocked_clients.*",
         "engine/execution/command_runner.*",
+        "engine/execution/memory/command_memory.*",
         "engine/execution/stages/committer.*",
         "engine/execution/exec_runner.*",
         "engine/execution/executor.*",

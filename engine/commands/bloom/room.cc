@@ -61,7 +61,7 @@ bool MayWantItems(PlanContext& plan, uint64_t items) {
   const bloom::Header header = bloom::HeaderOf(plan.view);
   const uint64_t older = items * (header.layers() - 1) * (header.Has(bloom::kPaged) ? 1 : 2);
   const uint64_t bytes = (PagesOfItems(header, items) + older) * bloom::kPageBytes;
-  if (bytes <= kFewBytes && plan.config.Integer("cold-collection-limit") == 0) return true;
+  if (bytes <= kFewBytes && !plan.config.IsChosen("cold-collection-limit")) return true;
   return FitOrUseWindow(plan, bytes / memtable::kMostPageBytes);
 }
 

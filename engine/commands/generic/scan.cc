@@ -12,6 +12,7 @@
 #include "engine/commands/generic/handlers.h"
 #include "engine/commands/placement.h"
 #include "engine/commands/sharded_view.h"
+#include "engine/commands/shared/reserve_memory.h"
 #include "engine/commands/shared/scan_arguments.h"
 #include "engine/commands/shared/tier_error.h"
 #include "engine/commands/shared/value_names.h"
@@ -60,6 +61,10 @@ bool Step(CommandContext& ctx, NamesWalk& walk, size_t keys, const Visit& visit)
 class MatchedNames {
  public:
   void Add(std::string_view name) { ends_.push_back(bytes_.append(name).size()); }
+  // Returns false after replying with the error. Both buffers double when they grow.
+  bool Reserve(const CommandContext& ctx) const {
+    return ReserveResult(ctx, bytes_.size() / 2 * 3, ends_.size());
+  }
   void Reply(ReplySink& reply) const {
     reply.Array(ends_.size());
     size_t begin = 0;
@@ -103,6 +108,7 @@ void Keys(CommandContext& ctx) {
   const bool reads_tier = ctx.may_wait && ctx.services.keyspace->cold_store() != nullptr;
   while (!walk.AtEnd()) {
     if (!Step(ctx, walk, reads_tier ? kSliceWithTier : kSlice, collect)) return;
+    if (!names.Reserve(ctx)) return;
   }
   names.Reply(ctx.reply);
 }
@@ -124,6 +130,7 @@ void Scan(CommandContext& ctx) {
   const auto count = static_cast<uint64_t>(options->count);
   while (!walk.AtEnd() && walk.passed() < count) {
     if (!Step(ctx, walk, std::min<uint64_t>(count - walk.passed(), kSlice), collect)) return;
+    if (!names.Reserve(ctx)) return;
   }
   const auto next = walk.AtEnd() ? 0 : static_cast<int64_t>(keyspace::CursorOf(walk.next()));
   ctx.reply.Array(2);

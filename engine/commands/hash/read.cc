@@ -2,6 +2,7 @@
 #include "engine/commands/hash/handlers.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/range_reply.h"
+#include "engine/commands/shared/reserve_memory.h"
 #include "memtable/types/field_expiry.h"
 #include "memtable/types/hashed_items.h"
 
@@ -28,6 +29,23 @@ void ReplyField(CommandContext& ctx, const CollectionView& hash, std::string_vie
   ReplyElement(ctx, *value);
 }
 
+// Fields may be named many times, so the reply can be larger than the hash.
+bool ReserveValues(CommandContext& ctx, const CollectionView& hash,
+                   std::span<const std::string_view> fields) {
+  constexpr size_t kFewFields = 32;
+  const uint64_t of_hash =
+      hash.object() != nullptr ? hash.object()->TreeBytes() : hash.pack().size();
+  if (fields.size() <= kFewFields ||
+      of_hash <= ctx.access.keyspace().requests().NegligibleBytes() / fields.size())
+    return true;
+  uint64_t bytes = 0;
+  for (const std::string_view field : fields) {
+    if (const auto value = FieldOf(ctx, hash, field))
+      bytes += memtable::ElementText(*value).view().size();
+  }
+  return ReserveResult(ctx, bytes / 2, fields.size());
+}
+
 enum Part { kFields = 1, kValues = 2 };
 
 void ReplyAll(CommandContext& ctx, int parts) {
@@ -38,8 +56,9 @@ void ReplyAll(CommandContext& ctx, int parts) {
   const auto announce = [&] {
     parts == (kFields | kValues) ? ctx.reply.Map(fields) : ctx.reply.Array(fields);
   };
-  const auto answer = [&](ReplySink& reply, const CollectionView& items, const auto&) {
-    items.ForEachItem(OrderIn(ctx, ValueType::kHash), [&](const char* field) {
+  const auto answer = [order = OrderIn(ctx, ValueType::kHash), due_ms, parts](
+                          ReplySink& reply, const CollectionView& items, const auto&) {
+    items.ForEachItem(order, [&](const char* field) {
       if (memtable::IsDue(field, due_ms)) return;
       if ((parts & kFields) != 0) ReplyElement(reply, memtable::ReadElement(field));
       if ((parts & kValues) != 0)
@@ -59,6 +78,7 @@ void HGet(CommandContext& ctx) {
 void HMGet(CommandContext& ctx) {
   const auto hash = ReadHash(ctx);
   if (!hash) return;
+  if (!ReserveValues(ctx, *hash, ctx.args.subspan(2))) return;
   ctx.reply.Array(ctx.args.size() - 2);
   for (const std::string_view field : ctx.args.subspan(2)) ReplyField(ctx, *hash, field);
 }

@@ -42,7 +42,7 @@ void HRandField(CommandContext& ctx) {
   }
   const uint64_t due = memtable::FieldsDue(hash->view(), ctx.access.due_ms());
   const uint64_t answered = ItemsAnswered(sample->count.value_or(1), hash->view().size());
-  if (!hash->ReadyToAnswer(due + answered)) return;
+  if (!hash->ReadyToDraw(answered, due)) return;
   const memtable::PageOrder order = OrderIn(ctx, ValueType::kHash);
   const LivingFields fields(hash->view(), order, ctx.access.due_ms());
   memtable::RankedItems items(hash->view(), order);

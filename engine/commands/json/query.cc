@@ -1,13 +1,17 @@
 #include "engine/commands/json/query.h"
 
+#include <algorithm>
 #include <new>
+#include <utility>
 #include <vector>
 
 #include "engine/commands/json/document.h"
+#include "engine/commands/json/value_reply.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/recording_sink.h"
 #include "engine/commands/shared/sources.h"
 #include "engine/commands/shared/windows.h"
+#include "engine/config/config.h"
 
 namespace holdfast::commands::documents {
 namespace {
@@ -26,8 +30,23 @@ Status RunWithinMemory(const Reading& reading, Query& query) {
   }
 }
 
+// The text doubles when it grows, and is then copied into the reply.
+uint64_t LongestReplyInBudget(const CommandContext& ctx) {
+  return ctx.access.keyspace().requests().limit() / 3;
+}
+
+bool ExceedsRequestBudget(const CommandContext& ctx, const Error& error) {
+  return error.message == ReplyTooLong().error().message &&
+         std::cmp_less(LongestReplyInBudget(ctx),
+                       ctx.services.config->Integer("proto-max-bulk-len"));
+}
+
 void SendOutcome(CommandContext& ctx, const Status& outcome, ReplyRecording* recording) {
-  if (!outcome) {
+  if (!outcome && ExceedsRequestBudget(ctx, outcome.error())) {
+    ctx.reply.Error(
+        "OOM the reply would exceed the request budget. Select fewer values, or give the process "
+        "more memory.");
+  } else if (!outcome) {
     ctx.reply.Error(outcome.error().message);
   } else if (recording != nullptr) {
     recording->ReplayTo(ctx.reply);
@@ -113,7 +132,8 @@ void RunReading(CommandContext& ctx, const QueryOptions& options, const Reading&
     found.views.push_back(memtable::CollectionView(entry));
     needs_windows |= NeedsWindow(ctx, found.views.back());
   }
-  const Limits limits = Limits::Of(ctx);
+  Limits limits = Limits::Of(ctx);
+  limits.most_bytes = std::min(limits.most_bytes, LongestReplyInBudget(ctx));
   if (needs_windows || !ReadUnderLocks(ctx, options, limits, found, reading))
     ReadShares(ctx, options, limits, found, reading);
 }

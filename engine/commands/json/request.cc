@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/config/config.h"
+#include "engine/config/memory_rules.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 #include "memtable/json/rebuilder.h"
@@ -67,13 +68,18 @@ Limits Limits::Of(const ArgumentReader& arguments) {
   constexpr uint64_t kLeastMemoryBytes = uint64_t{16} << 20;
   const config::Config& config = arguments.config();
   if (arguments.replaying()) return {.replaying = true};
-  const auto memory = static_cast<uint64_t>(config.Integer("maxmemory"));
+  const auto memory =
+      config::HasDerivedLimit(config) ? 0 : static_cast<uint64_t>(config.Integer("maxmemory"));
   return {.most_bytes = static_cast<uint64_t>(config.Integer("proto-max-bulk-len")),
           .most_memory_bytes = memory == 0 ? UINT64_MAX : std::max(memory, kLeastMemoryBytes)};
 }
 
 Limits Limits::Of(CommandContext& ctx) {
   Limits limits = Of(ArgumentReader(ctx));
+  if (!limits.replaying) {
+    limits.most_memory_bytes =
+        std::min(limits.most_memory_bytes, ctx.access.keyspace().requests().limit());
+  }
   limits.patterns = ctx.services.json_patterns.get();
   return limits;
 }

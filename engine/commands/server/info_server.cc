@@ -148,6 +148,13 @@ constexpr InfoFieldSpec kMemory[] = {
      [](View v) { return v.replication.backlog.memory_bytes; }},
     {"mem_clients_slaves", kBytesGauge, 0},
     {"mem_clients_normal", kBytesGauge, [](View v) { return v.store_memory.clients; }},
+    {"request_budget_bytes", kBytesGauge,
+     [](View v) {
+       const uint64_t limit = v.services->keyspace->requests().limit();
+       return limit == eviction::RequestBudget::kUnlimited ? 0 : limit;
+     }},
+    {"request_budget_used_bytes", kBytesGauge,
+     [](View v) { return v.services->keyspace->requests().used(); }},
     {"mem_cluster_links", kBytesGauge, 0},
     {"mem_aof_buffer", kBytesGauge, [](View v) { return v.log.pending_bytes; }},
     {"mem_allocator", kPlainText, [](View v) { return v.allocator.name; }},

@@ -50,6 +50,7 @@ void ReplyCombined(CommandContext& ctx, Combination combination) {
     members = MemberList::Of(sets->views(), OrderIn(ctx, ValueType::kSet), combination);
   };
   if (!sets || !sets->Search(WorkOf(combination, *sets), find)) return;
+  if (!ReserveResult(ctx, members.bytes(), members.size())) return;
   ctx.reply.Set(members.size());
   for (size_t i = 0; i < members.size(); ++i) ReplyElement(ctx, memtable::ReadElement(members[i]));
 }
@@ -79,6 +80,7 @@ void StoreCombined(CommandContext& ctx, Combination combination, ShapeOfResult s
   auto made = sets->MakeValue(WorkOf(combination, *sets), [&](Sets views) -> NewValue {
     const auto members = MemberList::Of(views, order, combination);
     if (members.size() == 0) return {};
+    if (!TryReserveResult(ctx, members.bytes(), members.size())) return NewValue::OverBudget();
     return {.value = members.MakeSet(order, shape(ctx, views, members)), .items = members.size()};
   });
   if (!made) return;

@@ -44,10 +44,10 @@ void SMembers(CommandContext& ctx) {
   if (!set) return;
   const uint64_t size = set->size();
   const auto announce = [&] { ctx.reply.Set(size); };
-  const auto answer = [&](ReplySink& reply, const CollectionView& items, const auto&) {
-    items.ForEachItem(OrderIn(ctx, ValueType::kSet), [&](const char* member) {
-      ReplyElement(reply, memtable::ReadElement(member));
-    });
+  const auto answer = [order = OrderIn(ctx, ValueType::kSet)](
+                          ReplySink& reply, const CollectionView& items, const auto&) {
+    items.ForEachItem(
+        order, [&](const char* member) { ReplyElement(reply, memtable::ReadElement(member)); });
   };
   AnswerRange(ctx, *set, {.end = size}, announce, answer);
 }
@@ -62,7 +62,7 @@ void SRandMember(CommandContext& ctx) {
   auto set = ReadSource(ctx, ValueType::kSet);
   if (!set) return;
   const uint64_t size = set->view().size();
-  if (!set->ReadyToAnswer(ItemsAnswered(count.value_or(1), size))) return;
+  if (!set->ReadyToDraw(ItemsAnswered(count.value_or(1), size))) return;
   memtable::RankedItems members(set->view(), OrderIn(ctx, ValueType::kSet));
   const auto find = [&](uint64_t rank) { return members.At(rank); };
   const auto answer = [&](const char* item) { ReplyElement(ctx, memtable::ReadElement(item)); };

@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "engine/commands/context.h"
+#include "engine/commands/shared/reserve_memory.h"
 #include "holdfast/memory.h"
 #include "memtable/entry.h"
 
@@ -26,7 +27,13 @@ inline bool HasMemoryFor(size_t bytes, size_t copies) {
 // Returns false after replying with the error. A replay is never refused, because it would then
 // continue with other data than the AOF describes.
 inline bool RequireMemory(CommandContext& ctx, size_t bytes, size_t copies = 1) {
-  if (ctx.access.replaying() || HasMemoryFor(bytes, copies)) return true;
+  if (ctx.access.replaying() || bytes < kLongValueBytes) [[likely]]
+    return true;
+  if (!TryReserve(ctx, bytes * copies)) {
+    ReplyOverBudget(ctx);
+    return false;
+  }
+  if (HasMemoryFor(bytes, copies)) return true;
   ctx.reply.Error(errors::kNoMemory);
   return false;
 }
@@ -36,6 +43,9 @@ inline bool RequireMemoryToJoin(CommandContext& ctx, const memtable::Entry& stri
   return string.object() == nullptr || RequireMemory(ctx, string.StringLength());
 }
 
+// The same, before the string of the command's first key moves to a block of this length.
+bool RequireMemoryToCopy(CommandContext& ctx, size_t length);
+
 // The same, before a string is changed and then has `length` bytes. `entry` may be null.
 inline bool RequireMemoryToChange(CommandContext& ctx, const memtable::Entry* entry,
                                   size_t length) {
@@ -43,7 +53,7 @@ inline bool RequireMemoryToChange(CommandContext& ctx, const memtable::Entry* en
     return RequireMemory(ctx, length - entry->StringLength());
   const CountedBlock* block = entry != nullptr ? entry->block() : nullptr;
   const bool in_place = block != nullptr && !block->Shared() && length <= block->capacity;
-  return in_place || RequireMemory(ctx, length);
+  return in_place || length < kLongValueBytes || RequireMemoryToCopy(ctx, length);
 }
 
 }  // namespace holdfast::commands

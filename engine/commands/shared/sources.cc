@@ -63,6 +63,17 @@ bool Sources::ReadyToAnswer(uint64_t items) {
   return true;
 }
 
+// The plan has measured a dense sample, but neither a sparse one nor repetitions.
+bool Sources::ReadyToDraw(uint64_t items, uint64_t others_looked_at) {
+  const CollectionView& source = view();
+  if (source.size() != 0 && items > 1) {
+    const uint64_t bytes = source.object() != nullptr ? source.object()->pages.allocated_bytes()
+                                                      : source.pack().size();
+    if (!ReserveResult(ctx_, items * (bytes / source.size()), items)) return false;
+  }
+  return ReadyToAnswer(items + others_looked_at);
+}
+
 // Returns false if another thread is going to run the command.
 bool Sources::ShareAndUnlock() {
   if (ctx_.LeaveToOthers()) {
@@ -84,10 +95,16 @@ bool Sources::ReadInWindows(Shares& shares, const std::function<void()>& read) {
   constexpr uint64_t kLeastBytes = uint64_t{32} << 10;
   const uint64_t bytes =
       std::max<uint64_t>(memtable::TreeWindow::kUsualBytes / shares.items.size(), kLeastBytes);
+  const auto kept = std::make_shared<memtable::RangeSize>();
+  const auto reserve = [&ctx = ctx_, kept](uint64_t new_bytes, uint64_t new_items) -> Status {
+    if (TryReserveResult(ctx, kept->bytes += new_bytes, kept->items += new_items)) return {};
+    return MakeError(ErrorCode::kDenied,
+                     OverBudgetText(ctx.session, ctx.access.keyspace().requests()));
+  };
   for (const auto& items : shares.items) {
     if (!items->view().HasColdParts()) continue;
     shares.windows.push_back(std::make_unique<memtable::TreeWindow>(
-        *items->object(), memtable::TreeWindow::Options{.read_bytes = bytes}));
+        *items->object(), memtable::TreeWindow::Options{.read_bytes = bytes, .on_kept = reserve}));
   }
   const Status done = memtable::RunInWindows(read);
   if (!done) FailInWindow(ctx_, done.error());

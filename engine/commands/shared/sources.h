@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/commands/prepared_work.h"
+#include "engine/commands/shared/reserve_memory.h"
 #include "engine/commands/shared/shared_items.h"
 #include "memtable/table.h"
 #include "memtable/tree/collection.h"
@@ -25,7 +26,10 @@ namespace holdfast::commands {
 // What a key is to get.
 struct NewValue {
   memtable::CollectionValue value;
-  uint64_t items = 0;  // 0: the key goes
+  uint64_t items = 0;           // 0: the key goes
+  bool exceeds_budget = false;  // It was not made, because TryReserveResult has failed.
+
+  static NewValue OverBudget() { return {.value = {}, .exceeds_budget = true}; }
 };
 
 class Sources {
@@ -50,6 +54,9 @@ class Sources {
   // Before a reply that looks at so many items and is the last thing done. False: another thread
   // will make it, and the handler returns.
   bool ReadyToAnswer(uint64_t items);
+
+  // The same for a reply of so many random items of the one source, which may repeat them.
+  bool ReadyToDraw(uint64_t items, uint64_t others_looked_at = 0);
 
   bool NeedWindows() const { return ctx_.in_window && HasColdParts(); }
   // The same as ReadyToAnswer, but it then calls `find()`, which may run in windows. It looks at
@@ -76,6 +83,15 @@ class Sources {
   // once. What was found of the keys may be void afterwards.
   template <typename Make>
   std::optional<NewValue> MakeValue(uint64_t items, const Make& make) {
+    std::optional<NewValue> made = TryMakeValue(items, make);
+    if (!made || !made->exceeds_budget) return made;
+    ReplyOverBudget(ctx_);
+    return std::nullopt;
+  }
+
+ private:
+  template <typename Make>
+  std::optional<NewValue> TryMakeValue(uint64_t items, const Make& make) {
     if (NeedWindows()) [[unlikely]] {
       const std::shared_ptr<NewValue> made = MakeInWindows(make);
       return made != nullptr ? std::optional(std::move(*made)) : std::nullopt;
@@ -96,7 +112,6 @@ class Sources {
     return std::nullopt;
   }
 
- private:
   using Views = std::span<const memtable::CollectionView>;
   using MakeOfViews = std::function<std::shared_ptr<void>(Views)>;
   struct Shares {

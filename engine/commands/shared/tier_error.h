@@ -17,7 +17,10 @@ inline bool IsLackOfMemory(const Error& error) {
          (error.message.empty() || error.message.starts_with(text));
 }
 
+// kDenied stands for a result that exceeds the request budget, and its message is the reply.
 inline void ReplyTierError(CommandContext& ctx, const Error& error) {
+  if (error.code == ErrorCode::kDenied && error.message.starts_with("OOM "))
+    return ctx.reply.Error(error.message);
   if (IsLackOfMemory(error)) return ctx.reply.Error(errors::kNoMemory);
   if (error.code == ErrorCode::kNoSpace)
     return ctx.reply.Error("MISCONF Errors writing to the cold tier: No space left on device");

@@ -36,7 +36,7 @@ bool FitOrUseWindow(PlanContext& plan, uint64_t pages) {
 
 // All operands share the room. The command refuses a key of any other type.
 void PlanOperand(PlanContext& plan) {
-  const memtable::ValueType type = plan.view.object()->pages.hold()->kind().type;
+  const memtable::ValueType type = plan.type;
   if (type != memtable::ValueType::kSet && type != memtable::ValueType::kSortedSet) return;
   if (AllPagesFit(plan, plan.most_searched_bytes / (plan.args.size() - 1))) {
     plan.wants.All();

@@ -78,7 +78,7 @@ SortRequest PlannedSort(std::span<const std::string_view> args) {
 // A window holds all elements up to the end of the LIMIT, so it helps only if those are few.
 void PlanSortedKey(PlanContext& plan) {
   using memtable::ValueType;
-  const ValueType type = plan.view.object()->pages.hold()->kind().type;
+  const ValueType type = plan.type;
   if (!IsSortable(type)) return;
   const SortRequest request = PlannedSort(plan.args);
   const uint64_t size = plan.view.size();
@@ -88,7 +88,8 @@ void PlanSortedKey(PlanContext& plan) {
     const uint64_t from = request.descending ? size - first - count : first;
     plan.wants.Ranks(memtable::WhichTree::kFirst, from, from + count);
   } else if (request.keeps_order ? count <= size / 2 : !request.by && first + count <= size / 2) {
-    WantOrUseWindow(plan, {.end = size});
+    // A window holds the elements up to the end of the LIMIT.
+    WantOrUseWindow(plan, {.end = plan.wants.is_measuring() ? first + count : size});
   } else {
     plan.wants.Ranks(memtable::WhichTree::kFirst, 0, size);
   }

@@ -246,7 +246,17 @@ class Sorter {
   std::vector<std::vector<NamedValues::Value>> values_;  // of each GET, in the order of result_
 };
 
+// The plan has measured the elements, but not the values that GET finds.
+bool ReserveSorted(const CommandContext& ctx, const Sorter& sorted) {
+  uint64_t bytes = 0;
+  sorted.ForEach([&bytes](const Element* element) {
+    if (element != nullptr && !element->is_integer) bytes += ElementText(*element).view().size();
+  });
+  return ReserveResult(ctx, bytes, sorted.size());
+}
+
 void Reply(CommandContext& ctx, const Sorter& sorted) {
+  if (!ReserveSorted(ctx, sorted)) return;
   ctx.reply.Array(sorted.size());
   sorted.ForEach([&](const Element* element) {
     if (element == nullptr) return ctx.reply.Null();
@@ -256,6 +266,7 @@ void Reply(CommandContext& ctx, const Sorter& sorted) {
 
 // Replaces the target by a list; without elements it is gone.
 void StoreSorted(CommandContext& ctx, const Sorter& sorted) {
+  if (!ReserveSorted(ctx, sorted)) return;
   const keyspace::KeyHandle& target = ctx.keys[1];
   NewCollection list(ctx, ValueType::kList);
   sorted.ForEach([&](const Element* element) {

@@ -357,6 +357,7 @@ void Combine(CommandContext& ctx, Combination combination) {
   }
   std::vector<ScoredName> members;
   if (!sources->Search(items, [&] { members = result_of(sources->views()); })) return;
+  if (!ReserveResult(ctx, BytesOfMembers(members), members.size())) return;
   const MembersReply reply(ctx.reply, combination.with_scores);
   reply.Announce(members.size());
   for (const ScoredName& member : members) reply.Add(member);

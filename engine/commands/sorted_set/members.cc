@@ -21,8 +21,18 @@ void MembersReply::Add(const memtable::ScoredName& member) const {
   if (with_scores_) reply_.Double(member.score);
 }
 
+uint64_t BytesOfMembers(std::span<const memtable::ScoredName> members) {
+  uint64_t bytes = 0;
+  for (const memtable::ScoredName& member : members)
+    bytes += memtable::ElementBytes(member.name) + sizeof(member.score);
+  return bytes;
+}
+
+// A large sorted set holds each member twice.
 NewValue NewSortedSet(const CommandContext& ctx, std::span<const memtable::ScoredName> members) {
   if (members.empty()) return {};
+  if (!TryReserveResult(ctx, BytesOfMembers(members) / 2 * 3, members.size()))
+    return NewValue::OverBudget();
   const EncodingLimits limits = LimitsOf(ctx, ValueType::kSortedSet, false);
   const bool large = std::cmp_greater(members.size(), limits.items) ||
                      std::ranges::any_of(members, [&](const memtable::ScoredName& member) {

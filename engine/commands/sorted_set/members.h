@@ -30,4 +30,7 @@ class MembersReply {
 // The value of a key that gets these members, which stand in their order.
 NewValue NewSortedSet(const CommandContext& ctx, std::span<const memtable::ScoredName> members);
 
+// The size of their names and scores.
+uint64_t BytesOfMembers(std::span<const memtable::ScoredName> members);
+
 }  // namespace holdfast::commands

@@ -32,9 +32,10 @@ void ReplyRange(CommandContext& ctx, const RangeOptions& named) {
   const auto announce = [&] {
     MembersReply(ctx.reply, options->with_scores).Announce(chosen.size());
   };
-  const auto answer = [&](ReplySink& reply, const CollectionView& items,
-                          const memtable::RankRange& part) {
-    const MembersReply members(reply, options->with_scores);
+  const auto answer = [with_scores = options->with_scores](ReplySink& reply,
+                                                           const CollectionView& items,
+                                                           const memtable::RankRange& part) {
+    const MembersReply members(reply, with_scores);
     memtable::ForEachIn(items, {.first = part.first, .end = part.end}, part.backwards,
                         [&](const ScoredName& member) { members.Add(member); });
   };

@@ -54,7 +54,7 @@ void ZRandMember(CommandContext& ctx) {
   auto set = ReadSource(ctx, ValueType::kSortedSet);
   if (!set) return;
   const uint64_t size = set->view().size();
-  if (!set->ReadyToAnswer(ItemsAnswered(sample->count.value_or(1), size))) return;
+  if (!set->ReadyToDraw(ItemsAnswered(sample->count.value_or(1), size))) return;
   memtable::RankedItems items(set->view(), OrderIn(ctx, ValueType::kSortedSet));
   if (!sample->count) {
     if (size == 0) return ctx.reply.Null();

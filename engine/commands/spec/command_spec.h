@@ -52,6 +52,11 @@ enum CommandFlag : uint32_t {
   kAllowBusy = 1u << 18,
   kNoAsyncLoading = 1u << 19,
   kNoMandatoryKeys = 1u << 20,
+  // These two are not shown. The reply or the result of the command can be as large as its values,
+  // so its plan is also used to measure that (engine/execution/memory/command_memory.h). With the
+  // second flag, a client that may get its reply in parts needs no such memory.
+  kLargeResult = 1u << 25,
+  kListsRange = 1u << 26,
   // This is not shown. The table sets it for the commands of a type that Redis has in a module.
   kOfModuleType = 1u << 27,
   // Ours, not shown: others hear of it, so it waits while they cannot keep up.

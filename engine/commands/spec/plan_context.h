@@ -4,6 +4,9 @@
 // command's type. It asks `wants` for the pages that the handler is going to touch. It sends no
 // reply, and wants nothing if the arguments are invalid. The number of arguments fits the arity.
 //
+// The plan of a command with kLargeResult is also run to measure that result, with a `wants` that
+// is_measuring. The collection may then be wholly in memory.
+//
 // A plan that forgets a page causes a fault (memtable/tree/page_tree.h), not a wrong result. The
 // context lives on the stack of one thread, which holds the lock of the key's shard.
 #pragma once
@@ -29,6 +32,7 @@ struct PlanContext {
   size_t key_argument;  // The position of this key in `args`, or 0 if the handler has found it.
   memtable::PageWants& wants;
   memtable::CollectionView view;
+  memtable::ValueType type;
   memtable::PageOrder order;
   UnixMs now_ms;
   UnixMs due_ms;   // Fields that expire up to this time are due. It is kNoExpiry during a start.

@@ -147,6 +147,16 @@ void WantClaimable(StreamWants& wants, const StreamGroup& group,
 
 }  // namespace
 
+namespace {
+
+// Pending entries may lie anywhere, so as many of the first entries stand for them.
+void MeasureEntries(PlanContext& plan, uint64_t pending, uint64_t count) {
+  const uint64_t entries = count == 0 ? pending : std::min(pending, count);
+  if (entries != 0) StreamWants(plan).Entries({.count = entries});
+}
+
+}  // namespace
+
 void PlanXReadGroup(PlanContext& plan) {
   const auto parsed = ParseReadArguments(plan, true);
   if (!parsed) return;
@@ -159,6 +169,11 @@ void PlanXReadGroup(PlanContext& plan) {
   const auto id = UntilNul(argument) == ">" ? ParsedId{memtable::kLastStreamId}
                                             : ParseId(argument, IdForm::kPlain);
   if (!id) return;
+  if (plan.wants.is_measuring()) {
+    if (id->id.Next()) return MeasureEntries(plan, consumer ? consumer->pending : 0, parsed->count);
+    if (parsed->claim_idle_ms) MeasureEntries(plan, group->pending, parsed->count);
+    return WantNewEntries(wants, *group, consumer, parsed->count, /*acknowledged=*/true);
+  }
   if (const auto first = id->id.Next()) {
     if (consumer) WantHistory(wants, *group, *consumer, *first, parsed->count);
     return;

@@ -43,25 +43,58 @@ bool HasColdEntries(const CollectionView& stream, const EntryRange& range) {
          !memtable::SpanOfEntries(stream.object()->pages, range).exact;
 }
 
-// The ranks may reach far beyond the last entry that is wanted, so the walk ends itself.
+// The ranks may reach far beyond the last entry that is wanted, so a walk ends itself.
+memtable::RankRange RanksOf(const memtable::PageTree& pages, const EntryRange& range) {
+  return {.first = memtable::PartAtKey(pages, RecordKey::Entries(range.first), true).first,
+          .end = memtable::PartAtKey(pages, RecordKey::Entries(range.last), true).end(),
+          .backwards = range.backwards};
+}
+
+// Adds the page's entries of the range, and counts them. Returns false at the end of the range.
+bool ReplyEntriesOfPage(ReplySink& reply, const CollectionView& page, const EntryRange& range,
+                        uint64_t& count) {
+  EntryWalk walk(page, range.backwards ? StreamId() : range.first,
+                 range.backwards ? range.last : memtable::kLastStreamId, range.backwards);
+  for (memtable::StreamEntry entry; walk.Next(entry);) {
+    if (entry.id < range.first || entry.id > range.last) return false;
+    ReplyEntry(reply, entry);
+    if (++count == range.count) return false;
+  }
+  return true;
+}
+
 void WalkEntries(CommandContext& ctx, const memtable::Collection& stream, const EntryRange& range) {
-  const memtable::RankRange ranks{
-      .first = memtable::PartAtKey(stream.pages, RecordKey::Entries(range.first), true).first,
-      .end = memtable::PartAtKey(stream.pages, RecordKey::Entries(range.last), true).end(),
-      .backwards = range.backwards};
   uint64_t count = 0;
   const auto announce = [&] { ctx.reply.Array(count); };
   const auto answer = [&](ReplySink& reply, const CollectionView& page, const auto&) {
-    EntryWalk walk(page, range.backwards ? StreamId() : range.first,
-                   range.backwards ? range.last : memtable::kLastStreamId, range.backwards);
-    for (memtable::StreamEntry entry; walk.Next(entry);) {
-      if (entry.id < range.first || entry.id > range.last) return false;
-      ReplyEntry(reply, entry);
-      if (++count == range.count) return false;
-    }
-    return true;
+    return ReplyEntriesOfPage(reply, page, range, count);
   };
-  WalkAndAnswer(ctx, stream, ranks, announce, answer);
+  WalkAndAnswer(ctx, stream, RanksOf(stream.pages, range), announce, answer);
+}
+
+// Blocks store the names of their fields once, so many entries make a long reply of few bytes.
+bool AreEntriesStreamed(const CommandContext& ctx, const CollectionView& stream,
+                        const EntryRange& range, uint64_t entries) {
+  if (!ctx.may_stream || stream.object() == nullptr || range.last < range.first) return false;
+  if (entries > kManyItems) return true;
+  const memtable::PageTree& pages = stream.object()->pages;
+  if (IsSurelyShort(pages, entries, memtable::HeadOf(stream).length)) return false;
+  const memtable::EntrySpan span = memtable::SpanOfEntries(pages, range);
+  return IsStreamed(ctx, pages, {.first = span.first, .end = span.end});
+}
+
+void StreamEntries(CommandContext& ctx, const memtable::Collection& stream,
+                   const EntryRange& range) {
+  const auto announce = [&](memtable::PageTree& share) -> Status {
+    const uint64_t count = HF_TRY(memtable::CountEntries(share, range));
+    ctx.reply.Array(count);
+    return {};
+  };
+  auto answer = [range, count = uint64_t{0}](ReplySink& reply, const CollectionView& page,
+                                             const auto&) mutable {
+    return ReplyEntriesOfPage(reply, page, range, count);
+  };
+  StreamAnswer(ctx, stream, RanksOf(stream.pages, range), announce, answer);
 }
 
 void ReplyEntryRange(CommandContext& ctx, bool backwards) {
@@ -73,9 +106,12 @@ void ReplyEntryRange(CommandContext& ctx, bool backwards) {
   if (parsed->none) return ctx.reply.NullArray();
   const CollectionView stream(entry);
   const EntryRange& range = parsed->range;
+  const uint64_t entries = GuessEntries(stream, range);
+  if (AreEntriesStreamed(ctx, stream, range, entries)) [[unlikely]]
+    return StreamEntries(ctx, *stream.object(), range);
   if (MayWalk(ctx) && HasColdEntries(stream, range))
     return WalkEntries(ctx, *stream.object(), range);
-  AnswerItems(ctx, stream, GuessEntries(stream, range), [&](const CollectionView& shared) {
+  AnswerItems(ctx, stream, entries, [&](const CollectionView& shared) {
     const EntryWalk walk(shared, range.first, range.last, backwards);
     ReplyEntries(ctx.reply, EntriesOf(walk, range.count));
   });

@@ -22,13 +22,6 @@ namespace {
 // An empty store takes more than this. Tests ask for a full store with `maxmemory 1`.
 constexpr uint64_t kBytesWithoutKeys = 16 << 10;
 
-// As in Redis, every command inside MULTI counts as adding data, because the queue grows. Only the
-// commands that end the transaction do not.
-bool EndsTransaction(const CommandEntry& entry) {
-  return IsExec(entry) || entry.spec->name == "discard" || entry.spec->name == "quit" ||
-         entry.spec->name == "reset";
-}
-
 // A write that adds no data still makes a cold key dirty, and then the key stays in memory until it
 // has been written to the tier again.
 bool MayDirtyKeys(const Session& session, const CommandEntry& entry) {
@@ -85,6 +78,7 @@ MemoryVerdict MemoryAdmission::AdmitUnderLimit(const Session& session,
                                                const PreparedCommand& command) {
   const CommandEntry& entry = *command.entry;
   Execution& execution = thread_.execution;
+  // As in Redis, every command inside MULTI counts as adding data, because the queue grows.
   // The transaction with which Sentinel promotes a replica must not even wait for memory.
   const bool grows = HasFlag(session, entry, commands::kDenyOom) ||
                      (session.transaction.open && !EndsTransaction(entry) && !IgnoresLimit());
@@ -107,7 +101,8 @@ MemoryVerdict MemoryAdmission::AdmitUnderLimit(const Session& session,
   const MemoryVerdict waited = WaitOrGiveUp();
   if (PassesStall(session, command)) return MemoryVerdict::kGranted;
   const bool may_free = entry.Has(commands::kFrees) || IsExec(entry);
-  return waited == MemoryVerdict::kRefused && !grows && may_free ? MemoryVerdict::kGranted : waited;
+  if (waited == MemoryVerdict::kRefused && !grows && may_free) return MemoryVerdict::kGranted;
+  return UnlessDerived(waited);
 }
 
 // Small writes whose cost is known need not wait behind a slow disk. Those that bring in other keys
@@ -134,25 +129,34 @@ MemoryVerdict MemoryAdmission::AdmitScript(const Session& session,
                                            std::span<const std::string_view> args) {
   if (!Applies()) return MemoryVerdict::kGranted;
   const MemoryVerdict verdict = MakeRoom(session, args);
-  return UnlessReplica(verdict == MemoryVerdict::kWait ? WaitOrGiveUp() : verdict);
+  return UnlessReplica(verdict == MemoryVerdict::kWait ? UnlessDerived(WaitOrGiveUp()) : verdict);
 }
 
-// The buffer of a long request counts as used memory, and no eviction can free it. Such a request
-// may run if its value can be spilled afterwards, so that RESTORE accepts what RPUSH could build.
-// Under a small limit, the buffers of ordinary pipelines can be enough to displace all keys.
-bool MemoryAdmission::OnlyRequestExceedsLimit(const Session& session,
-                                              std::span<const std::string_view> args) const {
-  const EvictionRules& rules = thread_.batch.rules();
+// Eviction cannot free the buffers of clients, so they refuse no write. Those of a few clients
+// count as they do in Redis. If any key may spill, there is also some leeway for the tier's own
+// memory.
+bool MemoryAdmission::OnlyRequestsExceedLimit() const {
+  constexpr uint64_t kOrdinaryBufferBytes = 256 << 10;
   const eviction::MemoryBudget& budget = thread_.batch.budget();
-  if (!rules.spills || !thread_.batch.evicts() || rules.policy.expiring_only) return false;
-  if (budget.used() <= budget.limit() + budget.limit() / 4) return true;
-  // A command on another thread has no connection. The buffer may be twice as long as the request.
-  uint64_t buffered = 2 * ArgumentBytes(args);
-  if (const auto* connection = session.connection) {
-    buffered =
-        std::max(buffered, connection->QueryBufferBytes() + connection->QueryBufferFreeBytes());
-  }
-  return buffered >= commands::kLongValueBytes && budget.used() <= budget.limit() + buffered;
+  const uint64_t charged = thread_.keyspace.requests().charged();
+  const uint64_t excused = charged - std::min(charged, kOrdinaryBufferBytes);
+  return budget.used() <= budget.limit() + excused + (SpillsAllKeys() ? budget.limit() / 4 : 0);
+}
+
+bool MemoryAdmission::SpillsAllKeys() const {
+  const EvictionRules& rules = thread_.batch.rules();
+  return rules.spills && thread_.batch.evicts() && !rules.policy.expiring_only;
+}
+
+// Only a part of a long request's buffer counts as used memory. As in Redis, such a request is
+// refused if its value can never fit, unless that can be spilled afterwards.
+bool MemoryAdmission::CanNeverFit(const Session& session, uint64_t argument_bytes) const {
+  const eviction::MemoryBudget& budget = thread_.batch.budget();
+  if (argument_bytes <= budget.limit() / 4 || !session.has_socket || SpillsAllKeys()) [[likely]]
+    return false;
+  const uint64_t used = budget.used();
+  const uint64_t of_keys = used - std::min(used, thread_.keyspace.requests().charged());
+  return argument_bytes + (thread_.batch.evicts() ? 0 : of_keys) > budget.limit();
 }
 
 // Waiting frees nothing if the command's value has been read for it and is pinned.
@@ -180,8 +184,12 @@ MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
                                         std::span<const std::string_view> args) {
   HF_DCHECK(!thread_.batch.loading() && !thread_.script.running());
   eviction::MemoryBudget& budget = thread_.batch.budget();
+  const uint64_t argument_bytes = ArgumentBytes(args);
+  if (argument_bytes >= commands::CommandContext::kBlockBytes &&
+      CanNeverFit(session, argument_bytes)) [[unlikely]]
+    return MemoryVerdict::kRefused;
   // A value that could never fit beside others must not drive them all out.
-  uint64_t incoming = std::min(ArgumentBytes(args), budget.limit() / 8);
+  uint64_t incoming = std::min(argument_bytes, budget.limit() / 8);
   // The log may still hold values that the table has freed, up to a sixteenth of the limit.
   if (const aof::LogFront* log = thread_.core.log().writer())
     incoming += std::min(log->referenced_bytes(), budget.limit() / 16);
@@ -209,7 +217,7 @@ MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
   const bool nothing_leaves = end == EvictionEnd::kNothingLeft && budget.leaving() == 0;
   if (budget.limit() < kBytesWithoutKeys) return MemoryVerdict::kRefused;
   if (nothing_leaves)
-    return OnlyRequestExceedsLimit(session, args) ? Grant() : MemoryVerdict::kRefused;
+    return rules.has_derived_limit || OnlyRequestsExceedLimit() ? Grant() : MemoryVerdict::kRefused;
   // Writers that are faster than eviction wait for it.
   const bool gives_way = budget.leaving() > 0 || end == EvictionEnd::kTimeIsUp ||
                          (rules.spills && end == EvictionEnd::kHeld);

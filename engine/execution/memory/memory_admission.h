@@ -3,10 +3,11 @@
 // Only writes look at the budget, which costs one load if there is no limit. Above 99% of
 // `maxmemory` a write wakes background eviction, which works down to 98%. Above the limit it evicts
 // keys itself, for as long as `maxmemory-eviction-tenacity` says. A quarter percent above the limit
-// it is parked until there is room, and if no room comes for ten seconds it is refused. Small
-// writes whose cost is known pass meanwhile, within an allowance. The first two marks are lower
-// under heavy spills (MemoryBudget::SetAhead). A replica with `replica-ignore-maxmemory` spills and
-// waits in the same way, but it refuses nothing for lack of memory. One thread uses this class.
+// it is parked until there is room, and if no room comes for ten seconds it is refused, unless the
+// limit is derived. Small writes whose cost is known pass meanwhile, within an allowance. The first
+// two marks are lower under heavy spills (MemoryBudget::SetAhead). A replica with
+// `replica-ignore-maxmemory` spills and waits in the same way, but it refuses nothing for lack of
+// memory. One thread uses this class.
 #pragma once
 
 #include <cstdint>
@@ -55,8 +56,14 @@ class MemoryAdmission {
   MemoryVerdict UnlessReplica(MemoryVerdict verdict) const {
     return verdict == MemoryVerdict::kRefused && IgnoresLimit() ? MemoryVerdict::kGranted : verdict;
   }
-  bool OnlyRequestExceedsLimit(const commands::Session& session,
-                               std::span<const std::string_view> args) const;
+  // Under a derived limit, a writer waits for as long as eviction takes.
+  MemoryVerdict UnlessDerived(MemoryVerdict waited) const {
+    return thread_.batch.rules().has_derived_limit && !IgnoresLimit() ? MemoryVerdict::kWait
+                                                                      : waited;
+  }
+  bool OnlyRequestsExceedLimit() const;
+  bool SpillsAllKeys() const;
+  bool CanNeverFit(const commands::Session& session, uint64_t argument_bytes) const;
   MemoryVerdict AdmitUnderLimit(const commands::Session& session, const PreparedCommand& command);
   MemoryVerdict MakeRoom(const commands::Session& session, std::span<const std::string_view> args);
   bool PassesStall(const commands::Session& session, const PreparedCommand& command);

@@ -20,6 +20,7 @@ DeferredCommand::DeferredCommand(const commands::Session& session,
       listener_(session.load_listener) {
   commands::ActFor(session, session_);
   session_.is_stand_in = true;
+  session_.takes_reply_in_parts = commands::MayStreamReply(session);
   session_.login = session.login;
   session_.permit = session.permit;
   session_.destination = session.destination;
@@ -29,6 +30,18 @@ DeferredCommand::DeferredCommand(const commands::Session& session,
 void DeferredCommand::TakeTransaction(commands::Session& session, keyspace::Keyspace& keyspace,
                                       keyspace::LockedShards& locks) {
   commands::MoveTransaction(session, session_, keyspace, locks);
+}
+
+void DeferredCommand::TakePart(ReplySink& reply) {
+  HF_CHECK(Done() && HasMoreParts());
+  has_taken_part_ = true;
+  if (const std::unique_ptr<ReplyRecording> part = std::move(reply_)) part->ReplayTo(reply);
+}
+
+void DeferredCommand::BeginNextPart(const ReplySink& reply) {
+  HF_CHECK(Done() && reply_ == nullptr);
+  reply_ = commands::RecordingFor(reply);
+  done_.store(false, std::memory_order_relaxed);
 }
 
 // It never runs: nothing may be told that keys change which it watched.

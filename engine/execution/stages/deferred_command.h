@@ -42,6 +42,7 @@ class DeferredCommand final : public commands::BlockedCommand {
   // ---- for the thread that runs it
   ReplySink& sink() { return reply_->sink(); }
   void AddTicks(uint64_t ticks) { ticks_ += ticks; }
+  void MarkCutShort() { is_cut_short_ = true; }
   void MarkRefused() { refused_ = true; }
   // The reply is complete. This wakes the session's thread, so the caller holds no shard's lock.
   void Finish();
@@ -50,6 +51,14 @@ class DeferredCommand final : public commands::BlockedCommand {
   bool Done() const { return done_.load(std::memory_order_acquire); }
   // Once it is done.
   void ReplyTo(ReplySink& reply) const { reply_->ReplayTo(reply); }
+  // A long reply is done part by part. The session's thread takes each part, and submits the
+  // command again after BeginNextPart.
+  bool HasMoreParts() const { return session_.reply_rest != nullptr; }
+  void TakePart(ReplySink& reply);  // It does nothing if the part has been taken.
+  void BeginNextPart(const ReplySink& reply);
+  bool has_taken_part() const { return has_taken_part_; }
+  // The next part could not be produced, so the reply stays incomplete.
+  bool is_cut_short() const { return is_cut_short_; }
   uint64_t log_position() const { return session_.log_position; }
   uint64_t written_position() const { return session_.written_position; }
   int database() const { return session_.database; }  // SELECT may be in a transaction
@@ -94,11 +103,13 @@ class DeferredCommand final : public commands::BlockedCommand {
 
   const commands::CommandEntry& entry_;
   std::vector<std::string> args_;
-  commands::Session session_;  // of its own: database and protocol
-  const std::unique_ptr<ReplyRecording> reply_;
+  commands::Session session_;              // of its own: database and protocol
+  std::unique_ptr<ReplyRecording> reply_;  // It is null between two parts.
   uint64_t ticks_ = 0;
   bool refused_ = false;
   bool stepwise_ = false;
+  bool has_taken_part_ = false;
+  bool is_cut_short_ = false;
   std::atomic<bool> done_{false};
   std::mutex mutex_;
   std::condition_variable told_;      // of a caller without a listener

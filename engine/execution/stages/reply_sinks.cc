@@ -15,6 +15,7 @@ Reply ValueSink::Take() {
 }
 
 void ValueSink::Add(Reply reply) {
+  written_bytes_ += sizeof(Reply) + reply.text.size();
   while (!open_.empty()) {
     Frame& frame = open_.back();
     try {

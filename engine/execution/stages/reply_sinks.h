@@ -109,6 +109,7 @@ class ValueSink final : public ReplySink {
   void BigNumber(std::string_view digits) override;
   void Verbatim(std::string_view format, std::string_view text) override;
   int Protocol() const override { return protocol_; }
+  uint64_t WrittenBytes() const override { return written_bytes_; }
 
  protected:
   void WriteError(std::string_view text) override;
@@ -125,6 +126,7 @@ class ValueSink final : public ReplySink {
   int protocol_;
   std::vector<Frame> open_;
   Reply finished_;
+  uint64_t written_bytes_ = 0;
   bool out_of_memory_ = false;
 };
 

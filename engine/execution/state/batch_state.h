@@ -70,7 +70,7 @@ class BatchState {
   bool evicts() const { return rules_.policy.rank != eviction::Rank::kNone; }
   const eviction::AccessRule& access_rule() const { return access_rule_; }
   eviction::MemoryBudget& budget() const { return budget_; }
-  // Counts memory that the thread holds beside the keys, such as the buffers of connections.
+  // Counts memory that the thread holds beside the keys, such as cached scripts.
   void CountBytes(int64_t bytes) { memory_.Add(bytes, budget_); }
 
  private:

@@ -58,4 +58,9 @@ inline bool Overwrites(const keyspace::Keyspace& keyspace, const PreparedCommand
   return need == keyspace::Need::kNothing && command.entry->spec->other_keys == nullptr;
 }
 
+inline bool EndsTransaction(const commands::CommandEntry& entry) {
+  return IsExec(entry) || entry.spec->name == "discard" || entry.spec->name == "quit" ||
+         entry.spec->name == "reset";
+}
+
 }  // namespace holdfast

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "engine/commands/shared/reserve_memory.h"
 #include "engine/commands/shared/tier_error.h"
 #include "engine/commands/spec/plan_context.h"
 #include "engine/core/core.h"
@@ -55,7 +56,7 @@ struct KeyLoader::Planner {
     const uint64_t before = entry.object()->TreeBytes();
     Run(wants, entry);
     const uint64_t after = entry.object()->TreeBytes();
-    if (!wanted.writes || after <= before) return;
+    if (!wanted.writes() || after <= before) return;
     wanted.key.shard->residency->NoteNeededBytes(after - before);
   }
 
@@ -75,6 +76,7 @@ struct KeyLoader::Planner {
         .key_argument = wanted.argument,
         .wants = wants,
         .view = view,
+        .type = entry.type(),
         .order = memtable::PageOrder::Of(entry.type(), loader.keyspace_.seed()),
         .now_ms = now_ms,
         .due_ms = due_ms,
@@ -96,19 +98,21 @@ struct KeyLoader::Planner {
     return std::max(limit / kShareOfLimit, (limit - std::min(limit, budget.used())) / 2);
   }
 
-  // With `cold-collection-limit` the range of a collection is always wanted, so that it can be
-  // refused.
+  // If the operator has set `cold-collection-limit`, the range of a collection is always wanted, so
+  // that it can be refused.
   uint64_t MostLoadedBytes(memtable::ValueType type) const {
-    const bool may_refuse = loader.CollectionLimit() != 0 && !IsPlainBytes(type);
+    const bool may_refuse = loader.execution_.core().config().IsChosen("cold-collection-limit") &&
+                            loader.CollectionLimit() != 0 && !IsPlainBytes(type);
     const bool keeps_locks = caller != Caller::kCommand;
-    return keeps_locks || may_refuse ? UINT64_MAX : RoomForPages();
+    return keeps_locks || may_refuse ? UINT64_MAX : MostSearchedBytes();
   }
 
   // A command that can work in a window does so instead of being refused. The plan only estimates
   // the size of its pages, so it stays well below the limit.
   uint64_t MostSearchedBytes() const {
     const uint64_t limit = loader.CollectionLimit();
-    return std::min(RoomForPages(), limit != 0 ? limit / 2 : UINT64_MAX);
+    const uint64_t room = std::min(RoomForPages(), limit != 0 ? limit / 2 : UINT64_MAX);
+    return room == UINT64_MAX ? room : std::min(room, loader.keyspace_.requests().limit() / 4);
   }
 };
 
@@ -161,7 +165,7 @@ void KeyLoader::WantKeysOf(int database, const CommandEntry& entry,
                        .plan = need == Need::kValue ? entry.spec->plan : nullptr,
                        .args = args,
                        .argument = position.argument,
-                       .writes = entry.Has(commands::kWrite),
+                       .flags = entry.flags,
                        .replaces = OnlyReplaces(entry, position)});
   }
   TrimPositions();
@@ -179,6 +183,23 @@ void KeyLoader::WantWatched(const Session& session) {
 
 uint64_t KeyLoader::CollectionLimit() const {
   return static_cast<uint64_t>(execution_.core().config().Integer("cold-collection-limit"));
+}
+
+void KeyLoader::Limit(LoadSet& set) const {
+  const eviction::RequestBudget& requests = keyspace_.requests();
+  set.LimitPages(CollectionLimit());
+  // A reply holds a copy of the values. A long string that is alone has had its own reservation.
+  set.LimitValues(requests.limit() / 2, requests.NegligibleBytes());
+}
+
+// The sizes of cold keys are known only once their rows have been read.
+bool KeyLoader::RefuseExcess(Session& session, LoadSet* set, ReplySink& reply) const {
+  const uint64_t bytes = set != nullptr ? set->TakeExcess() : 0;
+  const bool was_measured = wanted_.size() == 1 && wanted_.front().plan == nullptr;
+  if (bytes == 0 || was_measured || session.reserved.Raise(keyspace_.requests(), 2 * bytes))
+    return false;
+  reply.Error(commands::OverBudgetText(session, keyspace_.requests()));
+  return true;
 }
 
 LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, Caller caller) {
@@ -254,10 +275,15 @@ std::optional<Fetched> KeyLoader::FetchCachedPages(Session& session, LockedShard
 Fetched KeyLoader::FetchByLoads(Session& session, LockedShards& locks, ReplySink& reply,
                                 bool optional) {
   if (wanted_.empty()) return Fetched::kReady;
+  if (RefuseExcess(session, session.loads.get(), reply) ||
+      (!pins_.empty() && RefuseExcess(session, pins_.back().get(), reply))) {
+    locks.Release();
+    return Fetched::kFailed;
+  }
   const bool parks = script_.MustPark(session);
   auto set = std::make_shared<LoadSet>(parks ? session.load_listener : nullptr);
   if (optional) set->MakeOptional();
-  if (!session.is_applier) set->LimitPages(CollectionLimit());
+  if (!session.is_applier) Limit(*set);
   const SeededRandom random = parks ? RandomOfParkingCommand(session) : batch_.random();
   const LoadSet::Presence presence =
       Ask(*set, random, session.transaction.open ? Caller::kTransaction : Caller::kCommand);
@@ -268,6 +294,9 @@ Fetched KeyLoader::FetchByLoads(Session& session, LockedShards& locks, ReplySink
   if (presence == LoadSet::Presence::kFailed) {
     if (commands::IsLackOfMemory(set->error())) {
       reply.Error(commands::errors::kNoMemory);
+    } else if (const uint64_t bytes = set->TakeExcess(); bytes != 0) {
+      static_cast<void>(session.reserved.Raise(keyspace_.requests(), 2 * bytes));
+      reply.Error(commands::OverBudgetText(session, keyspace_.requests()));
     } else if (set->error().code == ErrorCode::kDenied) {
       reply.Error("OOM " + set->error().message);
     } else if (memtable::IsDamagedKey(set->error())) {
@@ -283,6 +312,7 @@ Fetched KeyLoader::FetchByLoads(Session& session, LockedShards& locks, ReplySink
     return Fetched::kReady;
   }
   if (!parks) {
+    if (!pins_.empty()) set->InheritPieces(*pins_.back());
     ReadInPlace(std::move(set), locks);
     return Fetched::kLookAgain;
   }
@@ -348,7 +378,7 @@ bool KeyLoader::PlansAreExact() const {
     if (wanted.plan == nullptr && wanted.need == Need::kValue) return true;  // It gets all pages.
     if (entry == nullptr || !entry->IsPartial()) return true;
     if (wanted.may_move || (wanted.plan != nullptr && changed.contains(entry))) return false;
-    if (wanted.writes) changed.insert(entry);
+    if (wanted.writes()) changed.insert(entry);
     return true;
   });
 }

@@ -46,9 +46,11 @@ class KeyLoader {
     commands::Plan plan = nullptr;
     std::span<const std::string_view> args = {};
     size_t argument = 0;
-    bool writes = false;
+    uint32_t flags = 0;     // These are the CommandFlags of the command.
     bool may_move = false;  // A later command may want the value under another name.
     bool replaces = false;  // The key is only replaced or deleted, so it may be damaged.
+
+    bool writes() const { return (flags & commands::kWrite) != 0; }
   };
 
   KeyLoader(Execution& execution, BatchState& batch, const ScriptLock& script);
@@ -152,6 +154,8 @@ class KeyLoader {
   bool AddWantedAhead(keyspace::LoadSet& set);
   void AddDeclaredKeys(keyspace::LoadSet& set);
   uint64_t CollectionLimit() const;
+  void Limit(keyspace::LoadSet& set) const;
+  bool RefuseExcess(commands::Session& session, keyspace::LoadSet* set, ReplySink& reply) const;
   void ReadInPlace(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void Abandon(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void ReleasePins();

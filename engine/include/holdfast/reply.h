@@ -60,6 +60,8 @@ class ReplySink {
   // Whoever makes the reply holds no lock from now on: he may be held up now and then, so that
   // others get on.
   virtual void LetOthersGoFirst() {}
+  // The size of all that has been written, or 0 if the sink does not count that.
+  virtual uint64_t WrittenBytes() const { return 0; }
 
   void Ok() { SimpleString("OK"); }
   // Errors replied so far, and the code of the newest ("ERR", "WRONGTYPE").

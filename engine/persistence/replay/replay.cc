@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/config/memory_rules.h"
 #include "engine/core/core.h"
 #include "engine/core/primary_position.h"
 #include "engine/execution/execution.h"
@@ -16,7 +17,7 @@
 #include "engine/persistence/replay/replay_failures.h"
 #include "engine/persistence/replay/replay_worker.h"
 #include "engine/persistence/replay/unsupported_types.h"
-#include "engine/support/group_memory_limit.h"
+#include "engine/support/thread_count.h"
 
 namespace holdfast {
 namespace {
@@ -28,8 +29,7 @@ constexpr size_t kMaxWorkers = 16;
 // The reader takes a core for itself, unless what the commands need of the tier takes much longer.
 size_t WorkerCount(Core& core, size_t wanted) {
   if (wanted > 0) return std::min(wanted, kMaxWorkers);
-  const uint64_t cores =
-      std::clamp<uint64_t>(std::thread::hardware_concurrency(), 1, GroupProcessors());
+  const uint64_t cores = ThreadCount(config::MaxmemoryBytes(core.config()));
   const bool cold = std::ranges::any_of(
       core.keyspace().shards(), [](const keyspace::Shard& shard) { return shard.cold_keys != 0; });
   return std::clamp<uint64_t>(cold ? cores : cores - 1, 1, kMaxWorkers);

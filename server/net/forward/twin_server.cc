@@ -246,6 +246,7 @@ void TwinServer::End() {
 
 // Like a reply, a notice is sent once the log covers what the session has done.
 void TwinServer::Notify(TwinNotice::Kind kind) {
+  if (connection_.output().InPartialReply()) return;  // The twin is ending in the middle of it.
   const commands::Session& session = connection_.session();
   TwinNotice notice{.kind = kind,
                     .session_id = session.id,

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "engine/config/memory_rules.h"
 #include "engine/support/resident_size.h"
-#include "server/process/container_settings.h"
 
 namespace holdfast::server {
 namespace {
@@ -43,16 +43,12 @@ TEST(ContainerCheck, ACgroupWithoutALimitGivesNoWarning) {
     EXPECT_FALSE(ContainerWarning(0, bytes, kHostBytes));
 }
 
-TEST(ContainerCheck, TheImageDerivesAMaxmemoryThatFits) {
+TEST(ContainerCheck, ADerivedMaxmemoryGivesNoWarning) {
   for (uint64_t bytes = 73 * kContainerMb; bytes < kHostBytes; bytes += bytes / 50 + 1) {
-    const auto derived = static_cast<int64_t>(ContainerMaxmemory(bytes, kHostBytes));
-    EXPECT_FALSE(ContainerWarning(derived, bytes, kHostBytes)) << bytes;
+    const uint64_t derived =
+        config::ShareOfStore({.available_bytes = bytes, .has_cgroup_limit = true});
+    EXPECT_FALSE(ContainerWarning(static_cast<int64_t>(derived), bytes, kHostBytes)) << bytes;
   }
-  EXPECT_EQ(ContainerMaxmemory(256 * kContainerMb, kHostBytes), uint64_t{170} << 20);
-  EXPECT_EQ(ContainerMaxmemory(1024 * kContainerMb, kHostBytes), uint64_t{768} << 20);
-  EXPECT_EQ(ContainerMaxmemory(32 * kContainerMb, kHostBytes), kLeastAdvisedMaxmemory);
-  EXPECT_EQ(ContainerMaxmemory(kHostBytes, kHostBytes), 0U);
-  EXPECT_EQ(ContainerMaxmemory(UINT64_MAX, kHostBytes), 0U);
 }
 
 }  // namespace

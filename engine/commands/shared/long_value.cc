@@ -1,0 +1,48 @@
+#include "engine/commands/shared/long_value.h"
+
+#include <algorithm>
+
+#include "engine/config/storage_rules.h"
+#include "engine/keyspace/keyspace.h"
+
+namespace holdfast::commands {
+namespace {
+
+// A string that comes back from the tier is changed page by page, which needs no copy. The
+// changes of a script or a transaction must not reach the tier before their end.
+bool SpillString(const CommandContext& ctx) {
+  keyspace::Keyspace& keyspace = ctx.access.keyspace();
+  const keyspace::KeyHandle& key = ctx.keys[0];
+  const memtable::Table* table = key.shard->table(key.database);
+  memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (entry == nullptr || entry->block() == nullptr || keyspace.cold_store() == nullptr ||
+      !config::Spills(*ctx.services.config) || ctx.outbox != nullptr)
+    return false;
+  if (entry->ticket() != 0) return true;
+  if (entry->Has(memtable::kDirty)) return keyspace.write_back().QueueWrite(key, *entry, true);
+  keyspace.write_back().DropClean(key, entry);
+  return true;
+}
+
+}  // namespace
+
+// The new block is data, so it needs the request budget only where `maxmemory` has no room for it.
+bool RequireMemoryToCopy(CommandContext& ctx, size_t length) {
+  const eviction::MemoryBudget& memory = ctx.access.keyspace().budget();
+  const uint64_t unused = memory.limit() - std::min(memory.limit(), memory.used());
+  if (!TryReserve(ctx, length - std::min<uint64_t>(length, unused))) {
+    if (SpillString(ctx)) {
+      ctx.reply.Error(
+          "OOM a copy of this string would exceed the request budget. The string is moving to the "
+          "disk, where it can be changed in parts. Try again in a moment.");
+    } else {
+      ReplyOverBudget(ctx);
+    }
+    return false;
+  }
+  if (ctx.access.replaying() || HasMemoryFor(length, 1)) return true;
+  ctx.reply.Error(errors::kNoMemory);
+  return false;
+}
+
+}  // namespace holdfast::commands

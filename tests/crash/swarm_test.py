@@ -37,6 +37,7 @@ A seed sends the same commands every time, but threads race differently, so a ra
   datatypes, commands     the command families, and what each command means
   framing, connections    transactions and scripts; pipelines on connections that race
   disturbances, clients   what operators and other clients do meanwhile
+  slow_readers            clients that pause in a long reply or in a pipeline
   replicas                a replica that follows the server for a round
   model, durability       what the keys may hold now, and after a restart
   invariants, contents    the checks, with the bound for replies and the memory margin

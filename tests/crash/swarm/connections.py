@@ -31,6 +31,15 @@ class Parser:
         self._chunks, self._missing = [], 0
         self._open = []  # The arrays that are not complete, each with its length.
 
+    @property
+    def in_array(self):
+        return bool(self._open)
+
+    def fail_reply(self, error):
+        """Discards the incomplete reply, whose place the error takes."""
+        self._chunks, self._missing, self._open = [], 0, []
+        self.replies.append(ReplyError(error))
+
     def feed(self, chunk):
         self._chunks.append(chunk)
         self._missing -= len(chunk)
@@ -81,6 +90,8 @@ class Connection:
     """A socket that never blocks, with what is still to be sent and the replies so far."""
 
     def __init__(self, server, invalidations=False):
+        self.server = server
+        self.commands = []  # These have been sent, in the order of their replies.
         self.socket, self.route = server.open_socket(invalidations)
         self.socket.setblocking(False)
         self.parser = Parser()
@@ -94,6 +105,7 @@ class Connection:
         self.send([(b"CLIENT", b"NO-EVICT", b"ON")])
         complete(self, server.bound_s)
         self.replies.clear()
+        self.commands.clear()
         self.awaited = 0
 
     def fileno(self):
@@ -107,6 +119,7 @@ class Connection:
         return len(self.replies) < self.awaited or bool(self.output)
 
     def send(self, commands, replies=None):
+        self.commands += commands
         self.output = memoryview(bytes(self.output) + encode(commands))
         self.awaited += len(commands) if replies is None else replies
         self.progress_at = time.monotonic()
@@ -123,10 +136,34 @@ class Connection:
             chunk = self.socket.recv(1 << 18)
         except BlockingIOError:
             return
+        except ConnectionResetError:
+            if not self._is_cut_by_damage():
+                raise
+            chunk = b""
+        if not chunk and self._is_cut_by_damage():
+            self._go_on_after_damage()
+            return
         if not chunk:
             raise ConnectionLost("the server closed a connection (%s)" % self.route)
         self.progress_at = time.monotonic()
         self.parser.feed(chunk)
+
+    def _is_cut_by_damage(self):
+        return (self.parser.in_array and self.server.process.process.poll() is None
+                and "closed in the middle of a reply" in self.server.process.output(1 << 16))
+
+    def _go_on_after_damage(self):
+        """A long reply that meets damage ends its connection. That counts as the damage error, which
+        is a finding unless there is damage. The later commands have not run, and are sent again."""
+        self.parser.fail_reply("IOERR the connection was closed in the middle of a reply")
+        answered = len(self.replies)
+        successor = Connection(self.server)
+        successor.send([args for args in self.commands[:answered] if args[0] == b"SELECT"])
+        complete(successor, self.server.bound_s)
+        self.socket.close()
+        self.socket = successor.socket
+        self.output = memoryview(encode(self.commands[answered:]))
+        self.progress_at = time.monotonic()
 
     def describe(self):
         return "a client"

@@ -14,7 +14,7 @@ import shutil
 import time
 
 from harness.small_volume import Volume
-from swarm import replicas  # noqa: F401 (It registers a disturbance.)
+from swarm import replicas, slow_readers  # noqa: F401 (They register disturbances.)
 from swarm import clients, directory, embedding, incidents, population, repairs
 from swarm.configuration import MB, Configuration
 from swarm.contents import check_contents

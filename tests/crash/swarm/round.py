@@ -41,6 +41,7 @@ class Round:
         self.errands = []
         self.unread = []
         self.observers = []  # Disturbances may add their own to those that watch the server.
+        self.last_before_traffic = []  # Functions that run once all clients have connected.
         self.first_after_traffic = []  # Functions that run before the invariants are checked.
         self.refusals = self.server.configuration.refusals | life.refusals
         self.limits = [self.server.configuration["maxmemory"]]
@@ -105,6 +106,8 @@ class Round:
             invariants.memory_of(server.info("memory")),
             self.bytes_under_way(self.evicts_any_page), server.options)
         observers = self.observers + (self._observers(ceiling) if self.observed else [])
+        for prepare in self.last_before_traffic:
+            prepare()
         for connection, commands in self.unread:
             connection.send(commands)
         exchange(self.lanes + self.errands, server.bound_s, observers, kill_at)

@@ -15,7 +15,7 @@ import time
 from harness.checks import wait_until
 from harness.resp import ConnectionLost
 from harness.server_process import REPOSITORY
-from swarm import clients, disturbances, incidents
+from swarm import clients, disturbances, incidents, slow_readers
 from swarm.configuration import Configuration
 from swarm.connections import call_at, complete
 from swarm.disturbances import DISTURBANCES
@@ -45,6 +45,7 @@ NOT_WITH_A_KILL = {*CONFIGURING, disturbances.switch_log.__name__, clients.track
 # whether it keeps the data.
 NOT_WITH_A_HANDOVER = {each.__name__ for each in (
     clients.subscribers, clients.tracking, clients.clients_that_stop_reading,
+    slow_readers.client_that_pauses_in_a_range, slow_readers.client_that_pauses_in_a_pipeline,
     disturbances.switch_log)}
 
 
@@ -145,7 +146,8 @@ class Takeover:
         if changes:
             successor.must("CONFIG", "SET", *(word for pair in changes.items() for word in pair))
             again = successor.settings()
-            self.expected = {name: again[name] if name in changes else value
+            derived = {"maxmemory", "cold-collection-limit"} - successor.configuration.keys()
+            self.expected = {name: again[name] if name in changes or name in derived else value
                              for name, value in self.expected.items()}
         lost = ["%s is %s instead of %s" % (name, found[name], value)
                 for name, value in self.expected.items() if found[name] != value]

@@ -433,11 +433,16 @@ void EventLoop::OnSocket(Connection& connection, uint32_t events) {
   } else if (connection.resumed && !connection.input().Pending().empty()) {
     // The rest of its pipeline runs first, because reading the end of the input would discard it.
     return;
+  } else if (connection.flow.was_held_back &&
+             (connection.input().Pending().empty() ||
+              connection.input().BytesOfIncompleteRequest() != 0) &&
+             connections_.OverInputLimit(connection)) {
+    // Redis would have run the requests that piled up during a pause, and one read may bring
+    // megabytes of them. So the limit applies to what is left after they have run.
+    connection.broken = true;
   } else if (!ReceiveRequests(connection)) {
     connection.EndInput();
-  } else if (connection.flow.pause == FlowState::Pause::kNone &&
-             connections_.OverInputLimit(connection)) {
-    // Redis would have run the requests of a paused pipeline, so only the budget limits those.
+  } else if (!connection.flow.was_held_back && connections_.OverInputLimit(connection)) {
     connection.broken = true;
   } else if (flow_.HasTooMuchInput(connection)) {
     EndOverBudget(connection);

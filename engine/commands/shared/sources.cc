@@ -97,7 +97,9 @@ bool Sources::ReadInWindows(Shares& shares, const std::function<void()>& read) {
       std::max<uint64_t>(memtable::TreeWindow::kUsualBytes / shares.items.size(), kLeastBytes);
   const auto kept = std::make_shared<memtable::RangeSize>();
   const auto reserve = [&ctx = ctx_, kept](uint64_t new_bytes, uint64_t new_items) -> Status {
-    if (TryReserveResult(ctx, kept->bytes += new_bytes, kept->items += new_items)) return {};
+    kept->bytes += new_bytes;
+    kept->items += new_items;
+    if (TryReserveResult(ctx, kept->bytes, kept->items)) return {};
     return MakeError(ErrorCode::kDenied,
                      OverBudgetText(ctx.session, ctx.access.keyspace().requests()));
   };

@@ -483,7 +483,8 @@ def check_rule_without_room(binary):
             for number in range(16):
                 call(server, "SET", number, os.urandom(MEGABYTE))
             call(server, "SAVE")
-            Neighbour(volume).fill(left=16 * MEGABYTE)
+            # A renewal needs 32 MB, and the next snapshot may free 17 MB that the log has reserved.
+            Neighbour(volume).fill(left=10 * MEGABYTE)
             call(server, "CONFIG", "SET", "save", "1 1")
             eventually("writes go on until the file is set aside", lambda: call(
                 server, "INCR", "counter") and not dump_of(server).exists(), PATIENCE_S)

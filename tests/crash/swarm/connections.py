@@ -153,8 +153,9 @@ class Connection:
                 and "closed in the middle of a reply" in self.server.process.output(1 << 16))
 
     def _go_on_after_damage(self):
-        """A long reply that meets damage ends its connection. That counts as the damage error, which
-        is a finding unless there is damage. The later commands have not run, and are sent again."""
+        """A long reply that meets damage ends its connection. That counts as the damage error,
+        which is a finding unless there is damage. The later commands have not run, and are sent
+        again."""
         self.parser.fail_reply("IOERR the connection was closed in the middle of a reply")
         answered = len(self.replies)
         successor = Connection(self.server)

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <optional>
-
 #include <span>
 
 #include "engine/commands/scripts.h"

@@ -15,6 +15,7 @@ void LinkControl::Replace(const std::optional<commands::Endpoint>& primary) {
     down_since_ms = was_up ? figures_.last_input_ms : figures_.down_since_ms;
   job_ = {.number = job_.number + 1, .primary = primary};
   halted_ = refused_ = false;
+  had_data_ = false;
   if (!primary) synchronized_ = empty_ = false;
   figures_ = {.down_since_ms = down_since_ms, .input_bytes = figures_.input_bytes};
   changed_.NotifyAll();
@@ -58,7 +59,8 @@ bool LinkControl::IsUnsynchronized() const {
 
 void LinkControl::NoteEmpty(bool is_empty) {
   const MutexLock lock(mutex_);
-  empty_ = is_empty && !in_cluster_ && job_.primary;
+  had_data_ |= !is_empty;
+  empty_ = !had_data_ && !in_cluster_ && job_.primary;
 }
 
 bool LinkControl::AwaitsFirstSync() const {

@@ -41,6 +41,8 @@ class LinkControl {
   void NoteSynchronized() HF_EXCLUDES(mutex_);
   // Whether the store is a standalone replica for which that is not so.
   bool IsUnsynchronized() const HF_EXCLUDES(mutex_);
+  // A store that has had data since the last request does not count as empty again. A writable
+  // replica would otherwise stop answering some time after a client has deleted its last key.
   void NoteEmpty(bool is_empty) HF_EXCLUDES(mutex_);
   // See commands::Replication.
   bool AwaitsFirstSync() const HF_EXCLUDES(mutex_);
@@ -94,6 +96,7 @@ class LinkControl {
   bool ordered_ HF_GUARDED_BY(mutex_) = false;
   bool synchronized_ HF_GUARDED_BY(mutex_) = false;
   bool empty_ HF_GUARDED_BY(mutex_) = false;
+  bool had_data_ HF_GUARDED_BY(mutex_) = false;
   bool closing_ HF_GUARDED_BY(mutex_) = false;
   commands::LinkFigures figures_ HF_GUARDED_BY(mutex_);
 };

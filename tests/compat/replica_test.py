@@ -8,11 +8,12 @@ it tells what it is, shows its data or hides it, refuses writes, and lets no key
 
 import os
 import shutil
+import socket
 import sys
 import tempfile
 
 from harness.cases import run_cases, run_suite
-from harness.checks import Failed, eventually, expect
+from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.resp import Client, encode
 from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess, free_port
@@ -103,6 +104,23 @@ def case_expiry(ours, theirs):
     same("INFO", ours.info(), theirs.info())
 
 
+def case_last_key_deleted(ours, theirs):
+    """A writable replica that a client has emptied goes on answering while it tries to connect."""
+    for each in (ours, theirs):
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            listener.settimeout(PATIENCE_S)
+            each.client.must("CONFIG", "SET", "replica-read-only", "no")
+            each.client.must("REPLICAOF", *listener.getsockname())
+            each.client.must("DEL", "k")
+            # The first attempt may have begun before the deletion.
+            for _ in range(2):
+                try:
+                    listener.accept()[0].close()
+                except TimeoutError:
+                    raise Failed("the replica does not connect") from None
+            same("EXISTS", each.client.command("EXISTS", "k"), 0)
+
+
 def case_waiters(ours, theirs):
     """Nobody will fill the keys that they wait for."""
     errors = []
@@ -140,7 +158,7 @@ def case_start(ours, theirs):
         shutil.rmtree(folder)
 
 
-CASES = [case_replies, case_expiry, case_waiters, case_start]
+CASES = [case_replies, case_expiry, case_last_key_deleted, case_waiters, case_start]
 
 
 def compare(case, binary):

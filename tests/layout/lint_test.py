@@ -111,6 +111,17 @@ class Lint(unittest.TestCase):
         for path in paths:
             self.assert_finding(output, f"{path}:1", NAMING)
 
+    def test_a_member_that_is_used_without_its_lock_is_reported(self):
+        self.write("engine/new.cc", """struct __attribute__((capability("mutex"))) Mutex {};
+struct Counter {
+  Mutex mutex;
+  int count __attribute__((guarded_by(mutex))) = 0;
+};
+void Reset(Counter& counter) { counter.count = 0; }
+""")
+        self.assert_finding(self.lint(1), "engine/new.cc:6",
+                            "clang-diagnostic-thread-safety-analysis")
+
     def test_a_file_outside_the_build_finds_the_public_headers(self):
         self.write("engine/include/holdfast/db.h", "#pragma once\n")
         self.write("docs/example.cc", "#include <holdfast/db.h>\n")

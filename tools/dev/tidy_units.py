@@ -13,6 +13,8 @@ ROOT = Path(__file__).resolve().parents[2]
 SCANNER = "clang-scan-deps-22"
 COMPILER = "/usr/bin/clang++-22"
 INCLUDE_OPTIONS = (f"-I{ROOT}", f"-I{ROOT}/engine/include")
+# The builds report the other warnings, but g++ cannot check the annotations of locks.
+WARNINGS = ("-Wno-everything", "-Wthread-safety")
 # The static analyzer skips included sources unless the name of the main file contains this word.
 JOINED_MARK = "UnifiedSource"
 
@@ -70,10 +72,9 @@ def read_commands(build: Path) -> list[Command]:
         for option in ("-o", "-c"):
             position = words.index(option)
             del words[position:position + 2]
-        # The builds report warnings. Here they would only cost time.
         options = [word for word in words if not word.startswith("-W")]
         directory = Path(entry["directory"])
-        commands.append(Command(directory / entry["file"], directory, (*options, "-w")))
+        commands.append(Command(directory / entry["file"], directory, (*options, *WARNINGS)))
     # A source that the build generates does not exist, because nothing is built.
     return [command for command in commands if command.main.exists()]
 

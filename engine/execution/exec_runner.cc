@@ -11,6 +11,7 @@
 #include "engine/commands/server/info.h"
 #include "engine/commands/transaction/handlers.h"
 #include "engine/execution/cluster/shard_check.h"
+#include "engine/execution/memory/writes_after_oom.h"
 #include "engine/execution/offload.h"
 #include "engine/execution/script_run.h"
 #include "engine/execution/script_scheduler.h"
@@ -90,8 +91,7 @@ bool ReserveReplies(ThreadState& thread, const Session& session, eviction::Reser
   return reserved.Raise(requests, bytes - std::min(bytes, session.reserved.wanted()));
 }
 
-// Runs each queued command that is still permitted, as one element of the reply. Once a command has
-// lacked memory, no later one writes, because it could delete what that command should have read.
+// Runs each queued command that is still permitted, as one element of the reply.
 template <typename RunOne>
 void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedCommand> queue,
               ReplySink& reply, const RunOne& run_one) {
@@ -99,30 +99,29 @@ void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedComma
   session.transaction.open = false;  // The commands see no open transaction.
   reply.Array(queue.size());
   const uint64_t errors_before = reply.errors();
-  bool has_lacked_memory = false;
   const uint64_t written_before = reply.WrittenBytes();
   eviction::Reservation of_replies;
+  WritesAfterOom writes;
   for (const QueuedCommand& queued : queue) {
     const CommandEntry& entry = *queued.entry;
-    if (has_lacked_memory && (entry.Has(commands::kWrite) || NeedsScriptLock(entry))) [[unlikely]] {
+    const std::vector<std::string_view> args = ArgumentsOf(queued);
+    if (!writes.Admits(entry, args)) [[unlikely]] {
       reply.Error("OOM command not run, because an earlier one of the transaction lacked memory");
       continue;
     }
+    const PreparedCommand command{.args = args, .entry = &entry, .key = {}};
+    const uint64_t errors = reply.errors();
     if (entry.Has(commands::kReadonly) &&
         !ReserveReplies(thread, session, of_replies, reply.WrittenBytes() - written_before))
         [[unlikely]] {
       reply.Error(
           "OOM command not run, because the transaction's replies exceed the request budget");
-      has_lacked_memory = true;
-      continue;
-    }
-    const std::vector<std::string_view> args = ArgumentsOf(queued);
-    const PreparedCommand command{.args = args, .entry = &entry, .key = {}};
-    const uint64_t errors = reply.errors();
-    if (StillAllowed(thread, session, command, reply)) [[likely]]
+    } else if (StillAllowed(thread, session, command, reply)) [[likely]] {
       run_one(command);
-    if (reply.errors() != errors) [[unlikely]]
-      has_lacked_memory |= reply.error_code() == "OOM" && !NeedsScriptLock(entry);
+    }
+    if (reply.errors() != errors && reply.error_code() == "OOM" && !NeedsScriptLock(entry))
+        [[unlikely]]
+      writes.NoteFailure(entry, args);
   }
   session.has_counted = reply.errors() != errors_before;
 }

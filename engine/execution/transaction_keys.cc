@@ -1,6 +1,7 @@
 #include "engine/execution/transaction_keys.h"
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <optional>
 #include <span>
@@ -75,6 +76,33 @@ bool DrawsItems(const commands::QueuedCommand& queued) {
   return std::ranges::find(kNames, queued.entry->spec->name) != std::end(kNames);
 }
 
+// Follows RENAME and COPY through a queue, so that a large result is measured before anything runs
+// even if its value still has another name.
+class NameTracker {
+ public:
+  void WantSources(ThreadState& thread, size_t first_wanted) const {
+    if (sources_.empty()) return;
+    for (size_t i = first_wanted, end = thread.loader.wanted().size(); i < end; ++i) {
+      KeyLoader::WantedKey wanted = thread.loader.wanted()[i];
+      const auto source = sources_.find(wanted.key.name());
+      if (source == sources_.end() || (wanted.flags & commands::kLargeResult) == 0) continue;
+      wanted.key = thread.keyspace.Handle(wanted.key.database, source->second);
+      thread.loader.Want(wanted);
+    }
+  }
+  void Follow(const commands::QueuedCommand& queued) {
+    const std::string_view name = queued.entry->spec->name;
+    if (name != "rename" && name != "renamenx" && (name != "copy" || queued.args.size() > 4))
+      return;
+    const auto earlier = sources_.find(queued.args[1]);
+    sources_[queued.args[2]] =
+        earlier != sources_.end() ? earlier->second : std::string_view(queued.args[1]);
+  }
+
+ private:
+  std::map<std::string_view, std::string_view> sources_;
+};
+
 // Returns null unless the key is in memory with a collection that has cold parts.
 const memtable::Entry* PartlyColdEntry(const KeyLoader::WantedKey& wanted) {
   const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
@@ -95,6 +123,7 @@ void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session
   loader.ClearWanted();
   bool transfers = false;
   DatabaseTracker databases(session.database, thread.keyspace.databases());
+  NameTracker names;
   for (const commands::QueuedCommand& queued : session.transaction.queue) {
     const auto args = loader.Keep({queued.args.begin(), queued.args.end()});
     const size_t first = loader.wanted().size();
@@ -109,7 +138,9 @@ void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session
     transfers |=
         its.size() > 1 && std::ranges::find(its, Need::kRow, &WantedKey::need) != its.end();
     for (WantedKey& wanted : its) wanted.key.database = databases.Now(wanted.key.database);
+    names.WantSources(thread, first);
     databases.Follow(queued);
+    names.Follow(queued);
   }
   loader.WantWatched(session);
   // A long value may stay in the tier as a reference, but not if one command moves it to another

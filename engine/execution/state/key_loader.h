@@ -70,6 +70,7 @@ class KeyLoader {
   void Want(const keyspace::KeyHandle& key, keyspace::Need need, commands::Plan plan = nullptr) {
     wanted_.push_back({.key = key, .need = need, .plan = plan});
   }
+  void Want(const WantedKey& wanted) { wanted_.push_back(wanted); }
   // Wants the header of a key that may have to be deleted. A damaged key has no expiry.
   void WantForRemoval(const keyspace::KeyHandle& key, commands::Plan plan) {
     wanted_.push_back(
@@ -81,6 +82,9 @@ class KeyLoader {
   }
   void WantKeysOf(int database, const commands::CommandEntry& entry,
                   std::span<const std::string_view> args);
+  // The command can send its reply in parts. A string that would take much of the request budget is
+  // then only opened as a tree of pages, which the handler reads.
+  void LeaveLongStringsCold();
   // Wants the headers of the keys that the session watches.
   void WantWatched(const commands::Session& session);
   std::span<WantedKey> wanted() { return wanted_; }

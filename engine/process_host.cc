@@ -17,6 +17,7 @@
 #include "engine/store.h"
 #include "engine/support/digest.h"
 #include "engine/support/machine_memory.h"
+#include "engine/support/resident_bytes.h"
 #include "engine/tier/cold_tier.h"
 
 // jemalloc's control interface, if the program is linked with it.
@@ -37,15 +38,6 @@ rusage Usage(int who) {
   rusage usage{};
   getrusage(who, &usage);
   return usage;
-}
-
-uint64_t ResidentBytes() {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen("/proc/self/statm", "r"),
-                                                             &std::fclose);
-  if (file == nullptr) return 0;
-  unsigned long pages = 0;
-  if (std::fscanf(file.get(), "%*u %lu", &pages) != 1) return 0;  // NOLINT(cert-err34-c)
-  return pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
 std::string Executable() {

@@ -56,13 +56,17 @@ void RequestBudget::Charge() {
 }
 
 bool Reservation::Raise(RequestBudget& budget, uint64_t bytes) {
+  constexpr uint64_t kUnheldBytes = 64 << 10;
   HF_DCHECK(budget_ == nullptr || budget_ == &budget);
   budget_ = &budget;
   wanted_ = kept_ + std::min(bytes, RequestBudget::kUnlimited);
-  if (wanted_ > std::max(held_, budget.NegligibleBytes())) {
-    if (!budget.TryReserve(wanted_ - held_)) return false;
-    held_ = wanted_;
-    has_room = false;
+  if (wanted_ > std::max(held_, kUnheldBytes)) {
+    if (budget.TryReserve(wanted_ - held_)) {
+      held_ = wanted_;
+      has_room = false;
+    } else if (wanted_ > budget.NegligibleBytes()) {
+      return false;
+    }
   }
   needed_ = std::max(needed_, wanted_);
   return true;

@@ -40,10 +40,14 @@ class RequestBudget {
   uint64_t charged() const { return Get(charged_); }
   bool IsExceeded() const { return used() > limit(); }
 
-  // While this is true, connections keep no empty buffers and get their replies in small parts.
-  bool IsTight() const { return buffers() > std::max(share() / 2, kLeastLimit); }
-  // A connection runs no further command while it has more unsent output than this.
-  uint64_t ReplyWindow() const { return IsTight() ? kTightReplyWindow : kReplyWindow; }
+  // While this is true, connections keep no empty buffers.
+  bool IsTight() const { return buffers() > AmpleBufferBytes(); }
+  // A connection runs no further command while it has more unsent output than this. It is a part of
+  // what is left, so that many clients which stop reading take less and less.
+  uint64_t ReplyWindow() const {
+    const uint64_t ample = AmpleBufferBytes();
+    return std::clamp((ample - std::min(ample, buffers())) / 4, kLeastReplyWindow, kReplyWindow);
+  }
   // The messages that wait for subscribers and monitors which do not read may take this much.
   uint64_t UnreadMessageLimit() const { return std::max(share() / 5 * 4, kLeastLimit / 2); }
   // Work that holds less than this is not worth measuring or reserving.
@@ -53,12 +57,13 @@ class RequestBudget {
 
  private:
   friend class Reservation;
-  static constexpr uint64_t kTightReplyWindow = uint64_t{64} << 10;
+  static constexpr uint64_t kLeastReplyWindow = uint64_t{16} << 10;
   static constexpr uint64_t kLeastLimit = uint64_t{4} << 20;
 
   static uint64_t Get(const std::atomic<int64_t>& value) {
     return static_cast<uint64_t>(std::max<int64_t>(value.load(std::memory_order_relaxed), 0));
   }
+  uint64_t AmpleBufferBytes() const { return std::max(share() / 2, kLeastLimit); }
   bool TryReserve(uint64_t bytes);
   void Release(uint64_t bytes);
   void Charge();

@@ -11,6 +11,8 @@
 #include <utility>
 
 #include "engine/config/memory_rules.h"
+#include "engine/support/resident_bytes.h"
+#include "engine/support/resident_size.h"
 
 // jemalloc's settings for the server, read by it before main() (jemalloc(3), "malloc_conf").
 //
@@ -27,9 +29,13 @@
 // the others cannot use. Threads take small blocks from their own caches, so they seldom need the
 // arena's locks.
 //
+// By default, a run of freed pages serves no allocation of less than a 64th of its size. Small ones
+// would then take new pages while the freed ones are still resident.
+//
 // The environment variable MALLOC_CONF overrides these settings.
 extern "C" const char* const malloc_conf;
-extern "C" const char* const malloc_conf = "thp:always,background_thread:true,narenas:1";
+extern "C" const char* const malloc_conf =
+    "thp:always,background_thread:true,narenas:1,lg_extent_max_active_fit:30";
 
 // Another allocator (that of a sanitizer) has none.
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, size_t* old_size,
@@ -62,6 +68,14 @@ void SetDecay(ssize_t decay_ms) {
             sizeof(decay_ms));
 }
 
+// Busy threads can leave this much in freed pages before they decay, or before the next check.
+bool IsMemoryScarce(const config::Config& config, uint64_t used_bytes) {
+  constexpr uint64_t kFreedPagesBytes = uint64_t{24} << 20;
+  const uint64_t available = config.process_memory().available_bytes;
+  const uint64_t safe = available - std::min(kFreedPagesBytes, available / 8);
+  return available != 0 && MostResidentBytes(used_bytes) > safe && ResidentBytes() > safe;
+}
+
 }  // namespace
 
 void AllocateAfterFork() {
@@ -77,9 +91,11 @@ void AllocatorMode::Follow(uint64_t used_bytes) {
   const bool is_far_away = config::HasDerivedLimit(config_) && limit >= kLeastLimitWithHugePages &&
                            std::cmp_less(most_used_bytes_, limit / 2);
   const bool limited = limit != 0 && !is_far_away;
-  if (std::exchange(saves_memory_, limited) == limited) return;
-  ::prctl(PR_SET_THP_DISABLE, limited ? 1 : 0, 0, 0, 0);
-  if (mallctl != nullptr) SetDecay(limited ? kLimitedDecayMs : kUnlimitedDecayMs);
+  if (std::exchange(saves_memory_, limited) != limited)
+    ::prctl(PR_SET_THP_DISABLE, limited ? 1 : 0, 0, 0, 0);
+  ssize_t decay_ms = kUnlimitedDecayMs;
+  if (limited) decay_ms = IsMemoryScarce(config_, used_bytes) ? 0 : kLimitedDecayMs;
+  if (std::exchange(decay_ms_, decay_ms) != decay_ms && mallctl != nullptr) SetDecay(decay_ms);
 }
 
 }  // namespace holdfast::server

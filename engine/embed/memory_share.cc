@@ -18,7 +18,7 @@ std::atomic<int32_t>& StoresWithDerivedLimit() {
 MemoryShare::MemoryShare(config::Config& config)
     : config_(config), memory_(config::ReadProcessMemory()) {
   Follow();  // This gives the store a derived limit if it may have one.
-  Follow();
+  Follow();  // Only then does it count among the stores that share the memory.
 }
 
 MemoryShare::~MemoryShare() { Count(false); }

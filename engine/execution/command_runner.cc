@@ -12,7 +12,6 @@
 #include "engine/execution/stages/invoke.h"
 #include "engine/execution/stages/park.h"
 #include "engine/execution/stages/serve_overdue.h"
-#include "engine/execution/stages/timed_retry.h"
 #include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
@@ -23,6 +22,16 @@ using commands::Session;
 using commands::WaitReason;
 using keyspace::KeyHandle;
 using keyspace::LockedShards;
+
+namespace {
+
+bool StreamsReply(const ThreadState& thread, const Session& session,
+                  const commands::CommandEntry& entry) {
+  return entry.Has(commands::kListsRange) && !thread.script.running() &&
+         commands::MayStreamReply(session);
+}
+
+}  // namespace
 
 // KEYS, SCAN and DBSIZE lock one shard after the other, so no script may run meanwhile: they would
 // see half of it. INFO is allowed to.
@@ -53,7 +62,7 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   keyspace::KeyAccess access(thread.keyspace, AccessFor(thread, session));
   if (session.deferred != nullptr && !committer_.blocked().Resume(session, access, locks))
       [[unlikely]]
-    return Park(thread.core, session, WaitReason::kKeys, WakeTimeNs(*session.deferred));
+    return Park(thread.core, session, WaitReason::kKeys, session.deferred->WakeTimeNs());
   const bool is_step = thread.script.running();
   CommandContext context =
       MakeContext(thread, session, *command.entry, args, reply, keys, access, locks);
@@ -61,8 +70,7 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   context.in_exec = thread.script.in_exec();
   context.may_wait = is_step ? !thread.script.abortable() : session.load_listener == nullptr;
   context.may_block = session.may_block && !is_step;
-  context.may_stream =
-      command.entry->Has(commands::kListsRange) && !is_step && commands::MayStreamReply(session);
+  context.may_stream = StreamsReply(thread, session, *command.entry);
   context.prepared = &prepared_;
   context.outbox = is_step ? &thread.notifier.outbox() : nullptr;
   thread.log.group().set_blocks(blocks_);
@@ -77,7 +85,7 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   }
   if (context.wait) [[unlikely]] {
     committer_.blocked().Block(context);
-    return Park(thread.core, session, WaitReason::kKeys, WakeTimeNs(*session.deferred));
+    return Park(thread.core, session, WaitReason::kKeys, session.deferred->WakeTimeNs());
   }
   if (context.last_answer) [[unlikely]] {
     locks.Release();
@@ -126,6 +134,7 @@ std::optional<Outcome> CommandRunner::RemoveObstacles(Session& session,
     if (!all_hot && script.abortable()) return park(WaitReason::kOtherThread);
     thread_.loader.ClearWanted();
     thread_.loader.WantKeysOf(session.database, *command.entry, args);
+    if (StreamsReply(thread_, session, *command.entry)) thread_.loader.LeaveLongStringsCold();
     if (const Reserved reserved = reservations_.Reserve(session, reply);
         reserved != Reserved::kGranted) {
       locks.Release();

@@ -18,7 +18,6 @@
 #include "engine/execution/stages/park.h"
 #include "engine/execution/stages/reject.h"
 #include "engine/execution/stages/reply_sinks.h"
-#include "engine/execution/stages/timed_retry.h"
 #include "engine/execution/state/command_traits.h"
 #include "engine/session/tracking.h"
 #include "holdfast/check.h"
@@ -223,7 +222,7 @@ Outcome Executor::ContinueDeferred(Session& session, const PreparedCommand& comm
   const std::shared_ptr<DeferredCommand> deferred = session.deferred;
   if (!NeedsScriptLock(*command.entry)) thread_.script.Release();
   WaitReason reason = deferred->waits() ? WaitReason::kKeys : WaitReason::kOtherThread;
-  if (deferred->waits()) NoteRetryTime(*deferred, thread_.core.clock().MonotonicNs());
+  if (deferred->waits()) deferred->NoteRetryTime(thread_.core.clock().MonotonicNs());
   if (!deferred->Done() && deferred->MustTry()) {
     if (const auto outcome = RetryBlocked(session, command, reply, record, reason)) return *outcome;
   }
@@ -236,7 +235,7 @@ Outcome Executor::ContinueDeferred(Session& session, const PreparedCommand& comm
   }
   if (!deferred->waits()) return Park(thread_.core, session, reason);
   if (thread_.core.clock().MonotonicNs() < deferred->until_ns() || !deferred->Claim())
-    return Park(thread_.core, session, reason, WakeTimeNs(*deferred));
+    return Park(thread_.core, session, reason, deferred->WakeTimeNs());
   DropDeferred(session);
   reply.NullArray();
   return Outcome::kReplied;
@@ -379,6 +378,7 @@ bool Executor::RunOffloaded(DeferredCommand& command) {
   Session& session = command.session();
   if (command.HasMoreParts()) {
     ProduceReplyPart(command);
+    command.CountReply(thread_.keyspace.requests());
     command.AddTicks(thread_.batch.cycles().Ticks() - started);
     return true;
   }
@@ -402,6 +402,8 @@ bool Executor::RunOffloaded(DeferredCommand& command) {
   DeleteFoundExpired(*outcome);
   const bool is_done = outcome == Outcome::kReplied || session.wait.reason == WaitReason::kLeader;
   if (thread_.role.in_cluster() && is_done) gate_.Leave(session, *outcome, written_before);
+  if (is_done && command.entry().Has(commands::kListsRange))
+    command.CountReply(thread_.keyspace.requests());
   command.AddTicks(thread_.batch.cycles().Ticks() - started);
   return is_done;
 }

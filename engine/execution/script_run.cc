@@ -11,6 +11,7 @@
 #include "engine/execution/stages/reject.h"
 #include "engine/execution/stages/reply_sinks.h"
 #include "engine/script/machine.h"
+#include "engine/session/client_identity.h"
 #include "engine/session/client_state.h"
 #include "holdfast/check.h"
 

@@ -104,6 +104,12 @@ void RespReply::BulkBlock(BlockRef block, std::string_view bytes) {
   out_ += kEnd;
 }
 
+void RespReply::AppendToString(std::string_view bytes, bool is_last) {
+  CloseLongText();
+  out_ += bytes;
+  if (is_last) out_ += kEnd;
+}
+
 void RespReply::Map(size_t pairs) {
   if (Resp3()) return Header('%', pairs);
   Header('*', 2 * pairs);

@@ -17,7 +17,7 @@
 
 namespace holdfast::server {
 
-class RespReply final : public ReplySink {
+class RespReply final : public ReplySink, public commands::StringPartSink {
  public:
   // `session` says which protocol is spoken; HELLO may change it between two replies.
   RespReply(OutputQueue& queue, const commands::Session& session)
@@ -27,6 +27,8 @@ class RespReply final : public ReplySink {
   void Integer(int64_t value) override { Number(':', value); }
   void BulkString(std::string_view bytes) override;
   void BulkBlock(BlockRef block, std::string_view bytes) override;
+  void BeginString(uint64_t length) override { Header('$', length); }
+  void AppendToString(std::string_view bytes, bool is_last) override;
   void Null() override { out_ += Resp3() ? "_\r\n" : "$-1\r\n"; }
   void NullArray() override { out_ += Resp3() ? "_\r\n" : "*-1\r\n"; }
   void Array(size_t length) override { Header('*', length); }

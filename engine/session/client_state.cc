@@ -66,35 +66,6 @@ int64_t RedirectOf(const Session& session) {
   return static_cast<int64_t>(shared.redirect.load(std::memory_order_relaxed));
 }
 
-void ActFor(const Session& session, Session& other) {
-  other.may_block = false;
-  other.is_applier = session.is_applier;
-  other.has_socket = session.has_socket;
-  other.SetDatabase(session.database);
-  other.SetProtocol(session.protocol);
-  other.shared.no_touch.store(session.shared.no_touch.load(std::memory_order_relaxed),
-                              std::memory_order_relaxed);
-  other.id = session.id;
-  other.written_position = session.written_position;  // WAITAOF is asked about the client's writes
-  other.consistency = session.consistency;
-  other.caching_given = session.caching_given;
-  other.shared.tracking.store(session.shared.tracking.load(std::memory_order_relaxed),
-                              std::memory_order_relaxed);
-  other.shared.name = session.shared.name;  // which nobody else changes
-  other.peer_address = PeerAddress(session);
-  other.user = session.user;
-  other.authenticated = session.authenticated;
-  other.user_as_of = session.user_as_of;
-  other.free_as_of = session.free_as_of;
-  other.shared.user = session.shared.user;
-}
-
-bool MayStreamReply(const Session& session) {
-  return session.takes_reply_in_parts && !session.transaction.open && !session.subscribed &&
-         session.reply_mode == ReplyMode::kOn &&
-         !session.shared.monitor.load(std::memory_order_relaxed);
-}
-
 std::string PeerAddress(const Session& session) {
   return session.connection == nullptr ? session.peer_address : session.connection->PeerAddress();
 }

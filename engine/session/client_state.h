@@ -33,12 +33,13 @@ uint64_t MemoryOf(const Session& session);
 // The client that hears of changed keys instead of this one (CLIENT TRACKING); 0: none, -1: nobody
 // hears of them.
 int64_t RedirectOf(const Session& session);
-// Makes `other`, which is new, what runs commands in the name of `session`: with its rights, in its
-// database. It may not wait for keys.
-void ActFor(const Session& session, Session& other);
 // Whether a long reply may be produced in parts, as the client reads them. Nothing else may come
 // between the parts, so this excludes subscribers and monitors.
-bool MayStreamReply(const Session& session);
+inline bool MayStreamReply(const Session& session) {
+  return session.takes_reply_in_parts && !session.transaction.open && !session.subscribed &&
+         session.reply_mode == ReplyMode::kOn &&
+         !session.shared.monitor.load(std::memory_order_relaxed);
+}
 // "127.0.0.1:41234", empty for embedded sessions.
 std::string PeerAddress(const Session& session);
 std::string LocalAddress(const Session& session);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "holdfast/reply.h"
 #include "holdfast/result.h"
@@ -19,6 +20,16 @@ class ReplyRest {
   virtual Result<bool> Continue(ReplySink& reply) = 0;
   // The memory of the data that has left the keyspace since the reply began, and is kept for it.
   virtual uint64_t RetainedBytes() const = 0;
+};
+
+// The sinks of a client that may get its reply in parts also implement this interface.
+class StringPartSink {
+ public:
+  virtual void BeginString(uint64_t length) = 0;
+  virtual void AppendToString(std::string_view bytes, bool is_last) = 0;
+
+ protected:
+  ~StringPartSink() = default;
 };
 
 }  // namespace holdfast::commands

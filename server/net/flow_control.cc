@@ -18,6 +18,8 @@ namespace {
 
 // A connection may hold this much input or output whatever the state of the budget.
 constexpr uint64_t kOrdinaryBytes = 64 << 10;
+// Closing a client that holds less than this is not worth it.
+constexpr uint64_t kLittleBytes = 8 << 10;
 // No event tells a connection that other threads have freed memory.
 constexpr int64_t kFlowRetryNs = 10'000'000;
 constexpr int64_t kStalledAfterMs = 500;
@@ -33,9 +35,12 @@ bool MayHaveLongReply(const PreparedCommand& command) {
 }
 
 // Other threads or nodes may be working on its request, and refer to its place in the input.
+// A read of cold keys does not count, because hundreds may end together, each with a long reply.
 bool HasBegun(Connection& connection) {
   const ClientLinks* links = connection.forwarding().links.get();
-  return connection.held.holds() || connection.session().deferred != nullptr ||
+  const commands::Session& session = connection.session();
+  return (connection.held.holds() && session.wait.reason != WaitReason::kColdKeys) ||
+         session.deferred != nullptr ||
          (links != nullptr && (links->pipeline != nullptr || links->fan_out != nullptr));
 }
 
@@ -67,7 +72,7 @@ uint64_t BytesHeldBy(Connection& connection) {
 
 bool FlowControl::BeginIteration() {
   window_ = connections_.ReplyWindow();
-  output_left_ = IsOutputExhausted() ? 0 : static_cast<int64_t>(budget_.limit() / 4);
+  output_left_ = IsOutputExhausted() ? 0 : static_cast<int64_t>(budget_.limit() / 8);
   return std::exchange(has_postponed_, false);
 }
 
@@ -88,7 +93,7 @@ bool FlowControl::PausesForOutput(Connection& connection, const PreparedCommand&
   // A replica's acknowledgements have no replies, and its output is limited elsewhere.
   const commands::Session& session = connection.session();
   if (session.shared.IsReplica() || HasBegun(connection)) return false;
-  if (IsBehind(connection, connection.input().From(offset).size())) {
+  if (!connection.held.holds() && IsBehind(connection, connection.input().From(offset).size())) {
     connection.flow.pause = Pause::kOwnOutput;
   } else if (output_left_ <= 0 && MayHaveLongReply(command)) {
     connection.flow.pause = Pause::kAllOutput;
@@ -114,6 +119,10 @@ bool FlowControl::HasTooMuchInput(Connection& connection) const {
     return false;
   // The buffer and its successor exist together when it grows.
   return budget_.used() + bytes / 2 > budget_.limit() && connection.flow.is_stalled;
+}
+
+bool FlowControl::PausesBriefly(const Connection& connection) const {
+  return connection.flow.pause == Pause::kAllOutput && !IsOutputExhausted();
 }
 
 // No single client may stop the commands of all others. A long value is sent without a copy, and
@@ -168,8 +177,9 @@ void FlowControl::ResumeIfDue(Connection& connection) {
 bool FlowControl::WantsPipeline(Connection& connection) const {
   constexpr uint64_t kMostAheadBytes = uint64_t{16} << 20;
   const uint64_t ahead =
-      budget_.IsTight() ? kOrdinaryBytes : std::min(budget_.NegligibleBytes(), kMostAheadBytes);
-  return connection.flow.is_stalled || connection.input().Pending().size() < ahead;
+      budget_.IsTight() ? kLittleBytes : std::min(budget_.NegligibleBytes(), kMostAheadBytes);
+  return (connection.flow.is_stalled && !budget_.IsExceeded()) ||
+         connection.input().Pending().size() < ahead;
 }
 
 // A request is admitted with its declared size, so that those which have begun can end. One that
@@ -230,7 +240,9 @@ bool FlowControl::HasStalled(Connection& connection, int64_t now_ms) {
     flow.sent_ms = now_ms;
   if (flow.sent_ms == 0) flow.sent_ms = now_ms;
   const bool is_stalled = now_ms - flow.sent_ms >= kStalledAfterMs;
-  if (std::exchange(flow.is_stalled, is_stalled) != is_stalled) connections_.Touch(connection);
+  if (std::exchange(flow.is_stalled, is_stalled) != is_stalled ||
+      (is_stalled && !flow.reads && !flow.input_ended && !budget_.IsExceeded()))
+    connections_.Touch(connection);
   if (now_ms - flow.sent_ms >= kLongestReadStallMs) return !connection.session().shared.IsReplica();
   if (connection.parked || flow.pause != Pause::kNone || flow.upload == Upload::kNone ||
       flow.upload == Upload::kWaiting)
@@ -255,7 +267,7 @@ std::vector<Connection*> FlowControl::Sweep() {
           connection->session().deferred->session().reply_rest->RetainedBytes();
       connection->PublishSizes();
     }
-    if (!HasStalled(*connection, now_ms) || BytesHeldBy(*connection) <= kOrdinaryBytes) continue;
+    if (!HasStalled(*connection, now_ms) || BytesHeldBy(*connection) <= kLittleBytes) continue;
     stalled.push_back(connection);
     if (connection->flow.upload == Upload::kOversized) used += connection->input().capacity();
   }

@@ -39,6 +39,8 @@ class FlowControl {
       return false;
     return PausesForOutput(connection, command, offset);
   }
+  // Whether the request that has just been paused runs in the next iteration.
+  bool PausesBriefly(const Connection& connection) const;
   void NoteReply(uint64_t bytes) { output_left_ -= static_cast<int64_t>(bytes); }
 
   // Whether the requests that wait behind unread replies exceed the budget, or the names that the

@@ -89,7 +89,8 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
     return RejectBrowser(connection);
   if (flow_.Pauses(connection, command, work.offset)) [[unlikely]] {
     connection.input().PutBack(work.offset);
-    return executor_.ReleaseLoads(session);
+    if (!flow_.PausesBriefly(connection)) executor_.ReleaseLoads(session);
+    return;
   }
   const uint64_t unsent = connection.UnsentBytes();
   const bool authenticated = session.authenticated;

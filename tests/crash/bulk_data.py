@@ -134,6 +134,14 @@ class GiantString(Data):
         return (encode(b"GETRANGE", self.key, start, start + self.item_bytes - 1),
                 bulk(noise(numbers[0], self.item_bytes)))
 
+    def read_whole(self, client):
+        what = "GET gives the whole string"
+        client.send(encode(b"GET", self.key))
+        expect_bytes(what, client, b"$%d\r\n" % self.size)
+        for number in range(self.count):
+            expect_bytes(what, client, noise(number, self.item_bytes))
+        expect_bytes(what, client, b"\r\n")
+
 
 class PagedString(GiantString):
     """It is spilled while it grows, so that the server keeps it in pages."""

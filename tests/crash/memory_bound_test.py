@@ -188,6 +188,16 @@ def suspend_listeners(server, client):
         eventually("both are disconnected", lambda: not client.must("CLIENT", "LIST", "ID", *ids))
 
 
+def wait_until_nothing_is_sent(client):
+    sent = [None]
+
+    def has_settled():
+        time.sleep(2)
+        sent.append(int(client.info("stats")["total_net_output_bytes"]))
+        return sent[-2] is not None and sent[-1] - sent[-2] < MB
+    expect("the server stops sending to the idle clients", wait_until(has_settled))
+
+
 def add_idle_clients(server, client, data):
     """Half of them ask for a whole collection, and the others send a pipeline of GETs."""
     strings = data[0]
@@ -199,13 +209,7 @@ def add_idle_clients(server, client, data):
             each.send(ranges[number % len(ranges)] if number % 2 else b"".join(
                 encode("GET", strings.name((number * 100 + n) % strings.count))
                 for n in range(2000)))
-        sent = [None]
-
-        def has_settled():
-            time.sleep(2)
-            sent.append(int(client.info("stats")["total_net_output_bytes"]))
-            return sent[-2] is not None and sent[-1] - sent[-2] < MB
-        expect("the server stops sending to the idle clients", wait_until(has_settled))
+        wait_until_nothing_is_sent(client)
         strings.check(client, COMPARE_EVERY)
 
 
@@ -233,13 +237,34 @@ def case_server(options, folder):
 
 
 def case_growing_string(options, folder):
-    """APPEND does not need the whole string, so the string may outgrow the request budget."""
+    """APPEND and GET do not need the whole string, so it may outgrow the request budget."""
     string = GiantString(options.megabytes * MB // 8)
     with contextlib.ExitStack() as stack:
         server, client = start(stack, options, folder)
         peaks = Peaks(server.pid)
         fill(peaks, [client], [string])
         check_contents(client, [string])
+        with peaks.step("GET of the whole string"):
+            string.read_whole(client)
+        peaks.check()
+
+
+def case_many_short_ranges(options, folder):
+    """Each reply is too short to need a reservation of its own, but together they are not."""
+    lists, length = 200, 900
+    with contextlib.ExitStack() as stack:
+        server, client = start(stack, options, folder)
+        peaks = Peaks(server.pid)
+        for number in range(lists):
+            client.must("RPUSH", number, *map(item, range(number, number + length)))
+        strings = Strings(LIMIT_MB * MB // 2)
+        fill(peaks, [client], [strings])
+        with peaks.step("%d clients ask for cold lists and do not read" % IDLE_CLIENTS):
+            for number in range(IDLE_CLIENTS):
+                stack.enter_context(server.connect(timeout_s=PATIENCE_S)).send(b"".join(
+                    encode("LRANGE", (number + 7 * n) % lists, 0, -1) for n in range(12)))
+            wait_until_nothing_is_sent(client)
+            strings.check(client, COMPARE_EVERY)
         peaks.check()
 
 

@@ -294,6 +294,9 @@ def case_whole_loads(binary, folder):
                 expect_refusal(command, client.command(*command.split()))
             expect_refusal("a transaction", parse(client.pipeline([
                 ("MULTI",), ("LRANGE", "list", 0, -1), ("DEL", "list"), ("EXEC",)])[-1]))
+            expect_refusal("a transaction that renames the list", parse(client.pipeline([
+                ("MULTI",), ("RENAME", "list", "taken"), ("LRANGE", "taken", 0, -1),
+                ("DEL", "taken"), ("EXEC",)])[-1]))
             expect_refusal("a script", client.command(
                 "EVAL", "redis.call('LRANGE', KEYS[1], 0, -1) redis.call('DEL', KEYS[1])", 1,
                 "list"))
@@ -302,6 +305,52 @@ def case_whole_loads(binary, folder):
             == [list(map(item, range(100)))])
         eventually("the reservations are released",
                    lambda: server.number("memory", "request_budget_used_bytes") < MB)
+
+
+def case_unforeseen_replies_of_a_transaction(binary, folder):
+    """No plan foresees the reply of HGET, so the transaction has begun when memory runs out."""
+    reads = [("HGET", "hash", "field")] * 50
+
+    def run(*commands):
+        replies = parse(client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1])
+        expect("the transaction begins, but got %.100r" % replies, isinstance(replies, list))
+        return replies
+
+    with Server(binary, folder) as server:
+        client = server.client
+        client.must("HSET", "hash", "field", POOL[:MB // 4])
+        for reply in run(*reads, ("SET", "credit", 1), ("DEL", "hash"))[-3:]:
+            expect_oom("the rest of a transaction that has not written", reply)
+        expect("nothing has changed", client.must("KEYS", "*") == [b"hash"])
+        *_, read, moved, deleted, flushed, credited = run(
+            ("DECRBY", "debit", 5), *reads, ("RENAME", "hash", "taken"), ("DEL", "taken"),
+            ("FLUSHDB",), ("INCRBY", "credit", 5))
+        for reply in (read, moved, deleted, flushed):
+            expect_oom("a command that could lose the unread hash", reply)
+        expect("the other writes have run",
+               credited == 5 and client.must("MGET", "debit", "credit") == [b"-5", b"5"])
+        expect("the hash is there", client.must("HLEN", "hash") == 1)
+
+
+def case_string_beyond_the_budget(binary, folder):
+    """APPEND and GET need no copy of it, and GET gives the value of one instant."""
+    parts = [item(n) * 250 for n in range(2 * DERIVED_MB)]
+    value = b"".join(parts)
+    with Server(binary, folder) as server:
+        client = server.client
+        for part in parts:
+            client.must("APPEND", "grown", part)
+        client.must("SET", "stored", value[:-1234])
+        for key, expected in (("grown", value), ("stored", value[:-1234])):
+            client.must("DEBUG", "SPILL")
+            reader = server.unix_client()
+            begin_reply(reader, ("GET", key), ("PING",))
+            held = server.number("memory", "request_budget_used_bytes")
+            expect("the string is not held whole: %d bytes" % held, held < 4 * MB)
+            client.must("SETRANGE", key, len(expected) - 10, "changed")
+            client.must("DEL", key)
+            expect("GET gives the whole value", parse(reader.read_reply()) == expected)
+            expect("the connection goes on", parse(reader.read_reply()) == "PONG")
 
 
 def case_blocked_clients(binary, folder):

@@ -1,6 +1,8 @@
 #include "engine/commands/shared/long_value.h"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 
 #include "engine/config/storage_rules.h"
 #include "engine/keyspace/keyspace.h"
@@ -15,12 +17,28 @@ bool SpillString(const CommandContext& ctx) {
   const keyspace::KeyHandle& key = ctx.keys[0];
   const memtable::Table* table = key.shard->table(key.database);
   memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
-  if (entry == nullptr || entry->block() == nullptr || keyspace.cold_store() == nullptr ||
-      !config::Spills(*ctx.services.config) || ctx.outbox != nullptr)
+  if (entry == nullptr || entry->block() == nullptr || entry->StringLength() < kLongValueBytes ||
+      keyspace.cold_store() == nullptr || !config::Spills(*ctx.services.config) ||
+      ctx.outbox != nullptr)
     return false;
   if (entry->ticket() != 0) return true;
   if (entry->Has(memtable::kDirty)) return keyspace.write_back().QueueWrite(key, *entry, true);
   keyspace.write_back().DropClean(key, entry);
+  return true;
+}
+
+// Makes the command run again after its string has had some time to reach the tier. Returns false
+// if it cannot get there.
+bool RetryOnceSpilled(CommandContext& ctx) {
+  constexpr int64_t kLongestSpillMs = 30'000;
+  constexpr int64_t kShortestPauseMs = 5;
+  const int64_t waited_ms = ctx.session.reserved.WaitedMs(ctx.access.keyspace().requests(),
+                                                          ctx.services.clock->MonotonicMs());
+  if (waited_ms >= kLongestSpillMs || !SpillString(ctx)) return false;
+  if (ctx.LeaveToOthers()) return true;
+  ctx.ReleaseLocks();
+  std::this_thread::sleep_for(std::chrono::milliseconds(kShortestPauseMs + waited_ms / 8));
+  ctx.run_again = true;
   return true;
 }
 
@@ -31,13 +49,7 @@ bool RequireMemoryToCopy(CommandContext& ctx, size_t length) {
   const eviction::MemoryBudget& memory = ctx.access.keyspace().budget();
   const uint64_t unused = memory.limit() - std::min(memory.limit(), memory.used());
   if (!TryReserve(ctx, length - std::min<uint64_t>(length, unused))) {
-    if (SpillString(ctx)) {
-      ctx.reply.Error(
-          "OOM a copy of this string would exceed the request budget. The string is moving to the "
-          "disk, where it can be changed in parts. Try again in a moment.");
-    } else {
-      ReplyOverBudget(ctx);
-    }
+    if (!RetryOnceSpilled(ctx)) ReplyOverBudget(ctx);
     return false;
   }
   if (ctx.access.replaying() || HasMemoryFor(length, 1)) return true;

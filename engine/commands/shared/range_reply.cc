@@ -56,8 +56,8 @@ class RangeRest final : public ReplyRest {
   // can be spared for that, it reads them from the tier instead. On a full disk it keeps them.
   void GiveUpResidentPages() {
     constexpr uint64_t kPartOfSpare = 16;
-    const uint64_t affordable = std::max(eviction::RequestBudget::kReplyWindow,
-                                         keyspace_.requests().spare() / kPartOfSpare);
+    const uint64_t affordable =
+        std::max(keyspace_.requests().ReplyWindow(), keyspace_.requests().spare() / kPartOfSpare);
     if (pages().hold() == nullptr || pages().allocated_bytes() <= affordable) return;
     if (!pages().IsStored()) {
       static_cast<void>(keyspace_.cold_store()->LandPieces(
@@ -138,11 +138,11 @@ void WalkAndAnswer(CommandContext& ctx, const memtable::Collection& collection,
 
 bool IsStreamed(const CommandContext& ctx, const memtable::PageTree& pages,
                 const RankRange& range) {
-  constexpr uint64_t kLongBytes = eviction::RequestBudget::kReplyWindow;
   if (range.size() == 0 || !ctx.may_stream || IsSurelyShort(pages, range.size(), pages.items()))
     return false;
-  const memtable::RangeSize size = memtable::SizeOfRange(pages, range, kLongBytes);
-  return size.bytes + size.items * kFramingBytesOfItem > kLongBytes;
+  const uint64_t window = ctx.access.keyspace().requests().ReplyWindow();
+  const memtable::RangeSize size = memtable::SizeOfRange(pages, range, window);
+  return size.bytes + size.items * kFramingBytesOfItem > window;
 }
 
 void StreamAnswer(CommandContext& ctx, const memtable::Collection& collection,

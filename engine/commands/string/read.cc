@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/commands/shared/argument_reader.h"
+#include "engine/commands/shared/range_reply.h"
 #include "engine/commands/string/access.h"
 #include "engine/commands/string/byte_ranges.h"
 #include "engine/commands/string/handlers.h"
@@ -11,10 +12,34 @@ namespace holdfast::commands {
 
 using memtable::Entry;
 
+namespace {
+
+void StreamString(CommandContext& ctx, const memtable::Collection& string) {
+  const uint64_t length = string.pages.items();
+  const auto announce = [&](memtable::PageTree&) -> Status {
+    dynamic_cast<StringPartSink&>(ctx.reply).BeginString(length);
+    return {};
+  };
+  const auto answer = [left = length](ReplySink& reply, const memtable::CollectionView& page,
+                                      const memtable::RankRange& part) mutable {
+    left -= part.size();
+    dynamic_cast<StringPartSink&>(reply).AppendToString(
+        memtable::BytesOfStringPage(page.pack()).substr(part.first, part.size()), left == 0);
+    return true;
+  };
+  StreamAnswer(ctx, string, {.end = length}, announce, answer);
+}
+
+}  // namespace
+
 void Get(CommandContext& ctx) {
   const Entry* entry = ctx.access.Read(ctx.keys[0]);
   if (entry == nullptr) return ctx.reply.Null();
-  if (IsStringOrAbsent(ctx, entry)) ReplyString(ctx, *entry);
+  if (!IsStringOrAbsent(ctx, entry)) return;
+  if (entry->object() != nullptr && ctx.may_stream &&
+      entry->StringLength() > eviction::RequestBudget::kReplyWindow) [[unlikely]]
+    return StreamString(ctx, *entry->object());
+  ReplyString(ctx, *entry);
 }
 
 void MGet(CommandContext& ctx) {

@@ -7,7 +7,7 @@
 #include "engine/execution/script_scheduler.h"
 #include "engine/execution/stages/deferred_command.h"
 #include "engine/execution/state/command_traits.h"
-#include "engine/session/client_state.h"
+#include "engine/session/client_identity.h"
 #include "engine/session/tracking.h"
 
 namespace holdfast {

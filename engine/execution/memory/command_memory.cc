@@ -5,6 +5,7 @@
 #include "engine/commands/shared/reserve_memory.h"
 #include "engine/commands/spec/plan_context.h"
 #include "engine/execution/memory/eviction_cycle.h"
+#include "engine/keyspace/key_installer.h"
 #include "engine/session/client_state.h"
 #include "holdfast/check.h"
 #include "memtable/tree/page_wants.h"
@@ -18,10 +19,78 @@ namespace {
 // A command waits so long for others to free the budget, and for eviction to make room.
 constexpr int64_t kLongestReservationWaitMs = 5000;
 
+memtable::Entry* EntryOf(const KeyLoader::WantedKey& wanted) {
+  HF_DCHECK(wanted.key.shard->lock.Held());
+  const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
+  return table != nullptr ? table->Find(wanted.key.ref) : nullptr;
+}
+
+memtable::RangeSize Measure(ThreadState& thread, const KeyLoader::WantedKey& wanted,
+                            memtable::Entry& entry) {
+  memtable::PageWants wants =
+      memtable::PageWants::Measuring(*entry.object(), thread.keyspace.requests().limit());
+  if (wanted.plan == nullptr) {
+    wants.All();
+    return wants.measured();
+  }
+  const UnixMs now_ms = thread.batch.now_ms();
+  commands::PlanContext plan{.args = wanted.args,
+                             .key_argument = wanted.argument,
+                             .wants = wants,
+                             .view = memtable::CollectionView(&entry),
+                             .type = entry.type(),
+                             .order = memtable::PageOrder::Of(entry.type(), thread.keyspace.seed()),
+                             .now_ms = now_ms,
+                             .due_ms = now_ms,
+                             .replaying = false,
+                             .random = nullptr,
+                             .config = thread.core.config()};
+  wanted.plan(plan);
+  return wants.measured();
+}
+
+// Estimates what the tier is going to be asked for. The size of a row is not known in advance.
+uint64_t BytesToLoad(ThreadState& thread, const KeyLoader::WantedKey& wanted) {
+  constexpr uint64_t kBytesOfRow = 4 << 10;
+  if (wanted.need != keyspace::Need::kValue || wanted.key.shard->cold_keys == 0) return 0;
+  memtable::Entry* entry = EntryOf(wanted);
+  if (entry == nullptr) return kBytesOfRow;
+  if (!entry->IsPartial() || (wanted.type && *wanted.type != entry->type())) return 0;
+  if (IsPlainBytes(entry->type())) {
+    if (wanted.plan == nullptr) return entry->StringLength();
+    if ((wanted.flags & commands::kListsRange) != 0 || wanted.writes() || !wanted.type) return 0;
+    keyspace::KeyInstaller(thread.keyspace).OpenString(wanted.key);
+    entry = EntryOf(wanted);
+  } else if ((wanted.flags & commands::kLargeResult) == 0) {
+    return 0;
+  }
+  return entry->object() != nullptr ? Measure(thread, wanted, *entry).cold_bytes : 0;
+}
+
+// Hundreds of clients may each read a little from the tier at the same time. Their commands take
+// turns, but are never refused for that. One that wants more reads in windows.
+Reserved ReserveForLoads(ThreadState& thread, Session& session) {
+  constexpr uint64_t kFewBytes = 64 << 10;
+  eviction::RequestBudget& requests = thread.keyspace.requests();
+  uint64_t bytes = 0;
+  for (const KeyLoader::WantedKey& wanted : thread.loader.wanted())
+    bytes += BytesToLoad(thread, wanted);
+  if (bytes <= kFewBytes || bytes > requests.limit() / 4) [[likely]]
+    return Reserved::kGranted;
+  const uint64_t reserved = requests.used() - std::min(requests.used(), requests.buffers());
+  const uint64_t missing = session.reserved.Missing(bytes);
+  if (missing == bytes && reserved + missing > requests.limit() / 4 &&
+      session.reserved.WaitedMs(requests, thread.core.clock().MonotonicMs()) <
+          kLongestReservationWaitMs)
+    return Reserved::kWait;
+  static_cast<void>(session.reserved.Raise(requests, bytes));
+  return Reserved::kGranted;
+}
+
 }  // namespace
 
 uint64_t TransientRequestBytes(Core& core) {
-  constexpr uint64_t kBytesOfBlockedClient = 3300;
+  constexpr uint64_t kBytesOfBlockedClient = 3 << 10;
   const uint64_t used = core.keyspace().requests().used();
   return used - std::min<uint64_t>(used, kBytesOfBlockedClient * core.clients().count());
 }
@@ -56,9 +125,7 @@ bool CommandMemory::TransactionMayNeedMuch(const Session& session) const {
 
 uint64_t CommandMemory::BytesFor(const Session& session, const KeyLoader::WantedKey& wanted) const {
   if (wanted.need != keyspace::Need::kValue) return 0;
-  HF_DCHECK(wanted.key.shard->lock.Held());
-  const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
-  memtable::Entry* entry = table != nullptr ? table->Find(wanted.key.ref) : nullptr;
+  memtable::Entry* entry = EntryOf(wanted);
   if (entry == nullptr || entry->Has(memtable::kTombstone)) return 0;
   if (wanted.type && *wanted.type != entry->type()) return 0;
   const bool has_large_result = (wanted.flags & commands::kLargeResult) != 0;
@@ -87,26 +154,7 @@ uint64_t CommandMemory::BytesForTree(const Session& session, const KeyLoader::Wa
       commands::BytesOfResult(session, object.TreeBytes(), object.pages.items()) <=
           requests.NegligibleBytes() / thread_.loader.wanted().size())
     return 0;
-  memtable::PageWants wants = memtable::PageWants::Measuring(object, requests.limit());
-  if (wanted.plan == nullptr) {
-    wants.All();
-  } else {
-    const UnixMs now_ms = thread_.batch.now_ms();
-    commands::PlanContext plan{
-        .args = wanted.args,
-        .key_argument = wanted.argument,
-        .wants = wants,
-        .view = memtable::CollectionView(&entry),
-        .type = entry.type(),
-        .order = memtable::PageOrder::Of(entry.type(), thread_.keyspace.seed()),
-        .now_ms = now_ms,
-        .due_ms = now_ms,
-        .replaying = false,
-        .random = nullptr,
-        .config = thread_.core.config()};
-    wanted.plan(plan);
-  }
-  const memtable::RangeSize& size = wants.measured();
+  const memtable::RangeSize size = Measure(thread_, wanted, entry);
   HF_DCHECK(size.cold_bytes == 0 || object.HasColdParts());
   // The items of a Bloom filter or a document are no elements of a reply.
   const uint64_t items = IsModuleType(entry.type()) ? 0 : size.items;
@@ -135,7 +183,8 @@ Reserved CommandMemory::Reserve(Session& session, ReplySink& reply) {
   const bool is_step = thread_.script.running();
   const bool is_small = bytes <= requests.NegligibleBytes();
   if (is_small && !(is_step && AddsUp(session))) [[likely]]
-    return Reserved::kGranted;
+    return thread_.script.MustPark(session) ? ReserveForLoads(thread_, session)
+                                            : Reserved::kGranted;
   HF_DCHECK(is_step || !session.in_script);
   eviction::Reservation& reserved = session.reserved;
   const bool may_wait =

@@ -7,9 +7,9 @@
 
 #include "engine/commands/stream/read_arguments.h"
 #include "engine/execution/cluster/shard_check.h"
+#include "engine/execution/stages/deferred_command.h"
 #include "engine/execution/stages/invoke.h"
 #include "engine/execution/stages/reject.h"
-#include "engine/execution/stages/timed_retry.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -43,7 +43,7 @@ void ScheduleTimedRetry(ThreadState& thread, DeferredCommand& waiter,
                                                     thread.keyspace.Handle(key.database, key.key));
     if (wait_ms) retry_ns = std::min(retry_ns, commands::Blocking::EndOf(*wait_ms, now_ns));
   }
-  RetryTimeNs(waiter) = retry_ns;
+  waiter.RetryAt(retry_ns);
 }
 
 // BLPOP removes what it gets, so the order of its waiters matters. XREAD does not.
@@ -73,9 +73,7 @@ void BlockedClients::Block(const commands::CommandContext& context) {
                                               request.resumed_args.end());
   session.deferred = std::make_shared<DeferredCommand>(
       session, context.entry,
-      resumed.empty() ? context.args : std::span<const std::string_view>(resumed), context.reply);
-  // The wait has no end, and must not keep a leader from stepping down.
-  session.deferred->session().permit.reset();
+      resumed.empty() ? context.args : std::span<const std::string_view>(resumed));
   const WaitTable::Place place{.kind = static_cast<uint8_t>(request.type),
                                .ticket = thread_.keyspace.NextTicket(),
                                .until_gone = request.until_gone};

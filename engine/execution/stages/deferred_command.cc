@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "engine/commands/shared/recording_sink.h"
 #include "engine/commands/transaction/handlers.h"
-#include "engine/execution/stages/timed_retry.h"
 #include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
@@ -13,29 +13,72 @@ namespace holdfast {
 
 DeferredCommand::DeferredCommand(const commands::Session& session,
                                  const commands::CommandEntry& entry,
-                                 std::span<const std::string_view> args, const ReplySink& reply)
+                                 std::span<const std::string_view> args)
     : entry_(entry),
       args_(args.begin(), args.end()),
-      reply_(commands::RecordingFor(reply)),
-      listener_(session.load_listener) {
-  commands::ActFor(session, session_);
-  session_.is_stand_in = true;
-  session_.takes_reply_in_parts = commands::MayStreamReply(session);
-  session_.login = session.login;
-  session_.permit = session.permit;
-  session_.destination = session.destination;
-  session_.always_forwards = session.always_forwards;
+      identity_(session),
+      destination_(session.destination),
+      login_(session.login),
+      always_forwards_(session.always_forwards),
+      listener_(session.load_listener) {}
+
+DeferredCommand::DeferredCommand(const commands::Session& session,
+                                 const commands::CommandEntry& entry,
+                                 std::span<const std::string_view> args, const ReplySink& reply)
+    : DeferredCommand(session, entry, args) {
+  reply_ = commands::RecordingFor(reply);
+  commands::Session& stand_in = this->session();
+  stand_in.takes_reply_in_parts = commands::MayStreamReply(session);
+  stand_in.permit = session.permit;
+}
+
+commands::Session& DeferredCommand::session() {
+  if (session_ != nullptr) return *session_;
+  session_ = std::make_unique<commands::Session>();
+  identity_.MoveTo(*session_);
+  session_->is_stand_in = true;
+  session_->login = login_;
+  session_->destination = destination_;
+  session_->always_forwards = always_forwards_;
+  return *session_;
+}
+
+ReplySink& DeferredCommand::sink() {
+  if (reply_ == nullptr) {
+    HF_CHECK(waits() && claimed());
+    reply_ = std::make_unique<commands::RecordingSink>(session().protocol);
+  }
+  return reply_->sink();
 }
 
 void DeferredCommand::TakeTransaction(commands::Session& session, keyspace::Keyspace& keyspace,
                                       keyspace::LockedShards& locks) {
-  commands::MoveTransaction(session, session_, keyspace, locks);
+  commands::MoveTransaction(session, *session_, keyspace, locks);
+}
+
+// A command that has reserved its memory keeps that reservation for as long.
+void DeferredCommand::CountReply(eviction::RequestBudget& budget) {
+  HF_DCHECK(!Done() && counted_bytes_ == 0);
+  if (session_->reserved.active()) return;
+  budget_ = &budget;
+  counted_bytes_ = static_cast<int64_t>(sink().WrittenBytes());
+  budget.AddBuffers(counted_bytes_);
+}
+
+void DeferredCommand::UncountReply() {
+  if (counted_bytes_ != 0) budget_->AddBuffers(-std::exchange(counted_bytes_, 0));
+}
+
+void DeferredCommand::ReplyTo(ReplySink& reply) {
+  reply_->ReplayTo(reply);
+  UncountReply();
 }
 
 void DeferredCommand::TakePart(ReplySink& reply) {
   HF_CHECK(Done() && HasMoreParts());
   has_taken_part_ = true;
-  if (const std::unique_ptr<ReplyRecording> part = std::move(reply_)) part->ReplayTo(reply);
+  if (reply_ != nullptr) ReplyTo(reply);
+  reply_.reset();
 }
 
 void DeferredCommand::BeginNextPart(const ReplySink& reply) {
@@ -47,7 +90,7 @@ void DeferredCommand::BeginNextPart(const ReplySink& reply) {
 // It never runs: nothing may be told that keys change which it watched.
 void DeferredCommand::LeaveUndone(keyspace::Keyspace& keyspace) {
   keyspace::LockedShards none(keyspace);
-  commands::ForgetWatches(session_, keyspace, none);
+  commands::ForgetWatches(session(), keyspace, none);
 }
 
 void DeferredCommand::Abandon() {
@@ -69,7 +112,7 @@ void DeferredCommand::Tell() {
 }
 
 void DeferredCommand::Finish() {
-  HF_CHECK(!Done());
+  HF_CHECK(!Done() && session_ != nullptr);
   const std::lock_guard lock(mutex_);
   done_.store(true, std::memory_order_release);
   Tell();
@@ -78,7 +121,7 @@ void DeferredCommand::Finish() {
 // Before it has begun.
 void DeferredCommand::Refuse(std::string_view error) {
   refused_ = true;
-  reply_->sink().Error(error);
+  sink().Error(error);
 }
 
 void DeferredCommand::WaitFor(const commands::WaitRequest& request,
@@ -88,6 +131,12 @@ void DeferredCommand::WaitFor(const commands::WaitRequest& request,
     awaited_.push_back({key.database, std::string(key.name())});
   place_ = place;
   until_ns_ = commands::Blocking::EndOf(request.timeout_ms, now_ns);
+}
+
+void DeferredCommand::NoteRetryTime(int64_t now_ns) {
+  if (now_ns < retry_ns_) return;
+  retry_ns_ = commands::WaitState::kNoDeadline;
+  static_cast<void>(MarkToTry());
 }
 
 void DeferredCommand::Wake() {
@@ -102,7 +151,7 @@ void DeferredCommand::TryAgain() {
 void DeferredCommand::Await(Clock& clock) {
   constexpr std::chrono::hours kLongest{1};  // then its caller looks around, and waits on
   std::unique_lock lock(mutex_);
-  const int64_t wake_ns = waits() ? WakeTimeNs(*this) : until_ns_;
+  const int64_t wake_ns = waits() ? WakeTimeNs() : until_ns_;
   const std::chrono::nanoseconds left(wake_ns - clock.MonotonicNs());
   const bool told = told_.wait_for(lock, std::min<std::chrono::nanoseconds>(left, kLongest),
                                    [this] { return Done() || MustTry(); });
@@ -112,14 +161,14 @@ void DeferredCommand::Await(Clock& clock) {
     until_ns_ = 0;
     return;
   }
-  RetryTimeNs(*this) = 0;
+  retry_ns_ = 0;
   if (until_ns_ != commands::Blocking::kForever)
     until_ns_ -= std::max<int64_t>(wake_ns - clock.MonotonicNs(), 0);
 }
 
 bool DeferredCommand::Unblock(std::string_view error) {
   if (!Claim()) return false;
-  ReplySink& reply = reply_->sink();
+  ReplySink& reply = sink();
   error.empty() ? reply.NullArray() : reply.Error(error);
   Finish();
   return true;

@@ -6,6 +6,7 @@
 // The session and the threads that may run the command share it, and any of them may end first.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -20,6 +21,7 @@
 #include "engine/execution/stages/reply_sinks.h"
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/wait_table.h"
+#include "engine/session/client_identity.h"
 #include "engine/session/session.h"
 
 namespace holdfast {
@@ -30,18 +32,27 @@ class DeferredCommand final : public commands::BlockedCommand {
   // is told when there is one; without a listener its caller waits in Await.
   DeferredCommand(const commands::Session& session, const commands::CommandEntry& entry,
                   std::span<const std::string_view> args, const ReplySink& reply);
+  // This is for a command that waits for keys. Thousands may do so, and each gets its session and
+  // its recording only when it is answered. It takes no permit, because its wait has no end and
+  // must not keep a leader from stepping down.
+  DeferredCommand(const commands::Session& session, const commands::CommandEntry& entry,
+                  std::span<const std::string_view> args);
+
+  ~DeferredCommand() override { UncountReply(); }
 
   const commands::CommandEntry& entry() const { return entry_; }
   // The session in whose name it runs. Only the thread that runs the command may use it.
-  commands::Session& session() { return session_; }
+  commands::Session& session();
   std::vector<std::string_view> Args() const { return {args_.begin(), args_.end()}; }
   // Whether it is an EXEC that runs command by command under the script lock.
   bool stepwise() const { return stepwise_; }
   void MarkStepwise() { stepwise_ = true; }
 
   // ---- for the thread that runs it
-  ReplySink& sink() { return reply_->sink(); }
+  ReplySink& sink();
   void AddTicks(uint64_t ticks) { ticks_ += ticks; }
+  // The recorded reply counts as a buffer until it is taken, because that thread may be far behind.
+  void CountReply(eviction::RequestBudget& budget);
   void MarkCutShort() { is_cut_short_ = true; }
   void MarkRefused() { refused_ = true; }
   // The reply is complete. This wakes the session's thread, so the caller holds no shard's lock.
@@ -50,20 +61,21 @@ class DeferredCommand final : public commands::BlockedCommand {
   // ---- by the session's thread
   bool Done() const { return done_.load(std::memory_order_acquire); }
   // Once it is done.
-  void ReplyTo(ReplySink& reply) const { reply_->ReplayTo(reply); }
+  void ReplyTo(ReplySink& reply);
   // A long reply is done part by part. The session's thread takes each part, and submits the
   // command again after BeginNextPart.
-  bool HasMoreParts() const { return session_.reply_rest != nullptr; }
+  bool HasMoreParts() const { return session_->reply_rest != nullptr; }
   void TakePart(ReplySink& reply);  // It does nothing if the part has been taken.
   void BeginNextPart(const ReplySink& reply);
   bool has_taken_part() const { return has_taken_part_; }
   // The next part could not be produced, so the reply stays incomplete.
   bool is_cut_short() const { return is_cut_short_; }
-  uint64_t log_position() const { return session_.log_position; }
-  uint64_t written_position() const { return session_.written_position; }
-  int database() const { return session_.database; }  // SELECT may be in a transaction
-  uint64_t ticks() const { return ticks_; }           // of the processor's counter, that it took
-  bool refused() const { return refused_; }           // it did not run, the reply says why
+  uint64_t log_position() const { return session_->log_position; }
+  uint64_t written_position() const { return session_->written_position; }
+  // SELECT may be in a transaction. Any thread may ask a command that waits for keys.
+  int database() const { return waits() ? identity_.database() : session_->database; }
+  uint64_t ticks() const { return ticks_; }  // of the processor's counter, that it took
+  bool refused() const { return refused_; }  // it did not run, the reply says why
   // The listener is not told any more: the reply is taken, or nobody wants it. Waits for who is
   // just telling it.
   void Abandon();
@@ -79,6 +91,13 @@ class DeferredCommand final : public commands::BlockedCommand {
   keyspace::WaitTable::Place place() const { return place_; }
   memtable::ValueType awaited_type() const { return static_cast<memtable::ValueType>(place_.kind); }
   int64_t until_ns() const { return until_ns_; }  // of the monotonic clock
+  // A command may become ready merely because time passes, as XREADGROUP with CLAIM does. Its own
+  // thread then tries it again at that time, and only that thread calls these three.
+  void RetryAt(int64_t time_ns) { retry_ns_ = time_ns; }
+  // Returns the time until which the session is parked.
+  int64_t WakeTimeNs() const { return std::min(until_ns_, retry_ns_); }
+  // Marks the command to be tried again if its time has come.
+  void NoteRetryTime(int64_t now_ns);
   // Whoever changed a key could not serve it: its own thread is to run it the ordinary way. Under
   // the lock of a key that it waits for. True: the caller wakes it when it holds no lock any more.
   [[nodiscard]] bool MarkToTry() { return !must_try_.exchange(true, std::memory_order_acq_rel); }
@@ -98,13 +117,20 @@ class DeferredCommand final : public commands::BlockedCommand {
   friend class Offload;
   void Refuse(std::string_view error);
   void Tell();
+  void UncountReply();
   void LeaveUndone(keyspace::Keyspace& keyspace);
   bool abandoned();
 
   const commands::CommandEntry& entry_;
   std::vector<std::string> args_;
-  commands::Session session_;              // of its own: database and protocol
+  commands::ClientIdentity identity_;
+  commands::Destination destination_;
+  commands::Login login_;
+  bool always_forwards_;
+  std::unique_ptr<commands::Session> session_;
   std::unique_ptr<ReplyRecording> reply_;  // It is null between two parts.
+  eviction::RequestBudget* budget_ = nullptr;
+  int64_t counted_bytes_ = 0;
   uint64_t ticks_ = 0;
   bool refused_ = false;
   bool stepwise_ = false;
@@ -118,6 +144,7 @@ class DeferredCommand final : public commands::BlockedCommand {
   std::vector<keyspace::KeyName> awaited_;
   keyspace::WaitTable::Place place_{};  // among those who wait for the same key
   int64_t until_ns_ = 0;
+  int64_t retry_ns_ = commands::WaitState::kNoDeadline;
   std::atomic<bool> must_try_{false};
 };
 

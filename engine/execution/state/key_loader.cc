@@ -92,9 +92,12 @@ struct KeyLoader::Planner {
   // Pages are worth keeping in memory if they fit easily, or if they displace only a little.
   uint64_t RoomForPages() const {
     constexpr uint64_t kShareOfLimit = 64;
+    constexpr uint64_t kPagesOfFullMemoryBytes = 64 << 10;
     const eviction::MemoryBudget& budget = loader.batch_.budget();
     if (!budget.limited()) return UINT64_MAX;
+    // Many readers at once can bring in pages faster than eviction removes others.
     const uint64_t limit = budget.limit();
+    if (budget.BeyondLeeway()) return std::min(limit / kShareOfLimit, kPagesOfFullMemoryBytes);
     return std::max(limit / kShareOfLimit, (limit - std::min(limit, budget.used())) / 2);
   }
 
@@ -169,6 +172,19 @@ void KeyLoader::WantKeysOf(int database, const CommandEntry& entry,
                        .replaces = OnlyReplaces(entry, position)});
   }
   TrimPositions();
+}
+
+void KeyLoader::LeaveLongStringsCold() {
+  const uint64_t most_bytes = keyspace_.requests().limit() / 4;
+  HF_DCHECK(most_bytes >= eviction::RequestBudget::kReplyWindow);
+  for (WantedKey& wanted : wanted_) {
+    if (wanted.type != memtable::ValueType::kString) continue;
+    const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
+    const memtable::Entry* entry = table != nullptr ? table->Find(wanted.key.ref) : nullptr;
+    if (entry != nullptr && entry->type() == wanted.type && entry->IsPartial() &&
+        entry->StringLength() > most_bytes)
+      wanted.plan = [](commands::PlanContext&) {};
+  }
 }
 
 void KeyLoader::TrimPositions() {

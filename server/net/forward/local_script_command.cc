@@ -2,7 +2,7 @@
 
 #include "engine/execution/script_scheduler.h"
 #include "engine/execution/stages/deferred_command.h"
-#include "engine/session/client_state.h"
+#include "engine/session/client_identity.h"
 
 namespace holdfast::server {
 

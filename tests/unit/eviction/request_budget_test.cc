@@ -37,6 +37,14 @@ TEST_F(RequestBudgetTest, AReservationDisplacesKeysOnlyBeyondTheSpareMemory) {
   EXPECT_EQ(memory_.used(), 0U);
 }
 
+TEST_F(RequestBudgetTest, FiveHundredClientsThatFillTheirWindowsStayWithinTheShare) {
+  EXPECT_EQ(budget_.ReplyWindow(), RequestBudget::kReplyWindow);
+  for (int client = 0; client < 500; ++client)
+    budget_.AddBuffers(static_cast<int64_t>(2 * budget_.ReplyWindow()));
+  EXPECT_LT(budget_.buffers(), budget_.share());
+  EXPECT_GT(budget_.ReplyWindow(), 0U);
+}
+
 TEST_F(RequestBudgetTest, OnlyOtherReservationsMakeOneFail) {
   budget_.AddBuffers(100 * kBudgetMb);
   Reservation first;

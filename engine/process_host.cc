@@ -17,7 +17,6 @@
 #include "engine/store.h"
 #include "engine/support/digest.h"
 #include "engine/support/machine_memory.h"
-#include "engine/support/resident_bytes.h"
 #include "engine/tier/cold_tier.h"
 
 // jemalloc's control interface, if the program is linked with it.

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "engine/config/memory_rules.h"
-#include "engine/support/resident_bytes.h"
+#include "engine/support/machine_memory.h"
 #include "engine/support/resident_size.h"
 
 // jemalloc's settings for the server, read by it before main() (jemalloc(3), "malloc_conf").

@@ -13,6 +13,7 @@
 
 #include "engine/execution/cluster/displaced_waiters.h"
 #include "engine/execution/cluster/sharded_refusals.h"
+#include "engine/execution/offload.h"
 #include "engine/execution/stages/deferred_command.h"
 #include "engine/execution/stages/long_arguments.h"
 #include "engine/execution/stages/park.h"

@@ -222,7 +222,10 @@ Status EmbeddedParts::Prepare(const Options& options) {
             .logger = logger_ ? &*logger_ : nullptr,
             .in_memory = directory.empty(),
             .dialer = &dialer_,
-            .watch_memory = [this](uint64_t) { memory_share_->Follow(); }};
+            .watch_memory = [this](uint64_t) {
+              memory_share_->Follow();
+              memory_share_->ReturnFreedPages();
+            }};
   return {};
 }
 

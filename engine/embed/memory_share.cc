@@ -1,8 +1,11 @@
 #include "engine/embed/memory_share.h"
 
+#include <malloc.h>
+
 #include <cstdint>
 
 #include "engine/config/memory_rules.h"
+#include "engine/support/machine_memory.h"
 
 namespace holdfast {
 namespace {
@@ -34,6 +37,21 @@ void MemoryShare::Follow() {
   memory.embedded_stores =
       has_derived_limit ? static_cast<uint32_t>(StoresWithDerivedLimit().load()) : 1;
   if (memory != config_.process_memory()) config_.TrySetProcessMemory(memory);
+}
+
+// glibc keeps what a thread has freed in that thread's arena. Keys are allocated by whichever
+// thread writes or loads them, so in time each arena would hold as much as the whole store.
+// Trimming locks the arenas, so it waits until memory is getting short, and then until the process
+// has grown again.
+void MemoryShare::ReturnFreedPages() {
+  const uint64_t available = memory_.available_bytes;
+  if (!is_counted_.load() || available == 0) return;
+  const uint64_t resident = ResidentBytes();
+  if (resident < least_resident_bytes_.load()) least_resident_bytes_.store(resident);
+  if (resident <= available / 2 || resident - least_resident_bytes_.load() <= available / 32)
+    return;
+  ::malloc_trim(0);
+  least_resident_bytes_.store(ResidentBytes());
 }
 
 }  // namespace holdfast

@@ -27,6 +27,8 @@ extern "C" {
 }
 #endif
 
+#include "memtable/free_pages.h"
+
 namespace holdfast {
 namespace {
 
@@ -153,5 +155,7 @@ void BlockRef::Reset() {
   block->~CountedBlock();
   Free(block, bytes);
 }
+
+void ReleaseFreePages() { ::malloc_trim(0); }
 
 }  // namespace holdfast

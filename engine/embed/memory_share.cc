@@ -1,11 +1,10 @@
 #include "engine/embed/memory_share.h"
 
-#include <malloc.h>
-
 #include <cstdint>
 
 #include "engine/config/memory_rules.h"
 #include "engine/support/machine_memory.h"
+#include "memtable/free_pages.h"
 
 namespace holdfast {
 namespace {
@@ -50,7 +49,7 @@ void MemoryShare::ReturnFreedPages() {
   if (resident < least_resident_bytes_.load()) least_resident_bytes_.store(resident);
   if (resident <= available / 2 || resident - least_resident_bytes_.load() <= available / 32)
     return;
-  ::malloc_trim(0);
+  ReleaseFreePages();
   least_resident_bytes_.store(ResidentBytes());
 }
 

@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <new>
 
+#include "memtable/free_pages.h"
+
 // jemalloc's sized entry points, if the program is linked with it: a size is then computed instead
 // of looked up from the block's address, and a free does not look it up either. Sanitizers put
 // their own malloc in place, which must see every call.
@@ -26,8 +28,6 @@ extern "C" {
 [[gnu::weak]] void sdallocx(void* block, size_t size, int flags);
 }
 #endif
-
-#include "memtable/free_pages.h"
 
 namespace holdfast {
 namespace {

@@ -192,7 +192,7 @@ LAYERS = (
         parts=("scratch",),
     ),
     # The C++ and C interfaces for programs that embed a store.
-    Layer("engine/embed", (PUBLIC, "aof", "engine/*")),
+    Layer("engine/embed", (PUBLIC, "aof", "engine/*", "memtable/free_pages.h")),
     # Controls the process: signals, limits, the pid file and the server's log.
     Layer("server/process", (PUBLIC, "engine/*")),
     # Of the log the server sees requests, the watermark that replies wait for, and inline syncs.

@@ -119,8 +119,9 @@ void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedComma
     } else if (StillAllowed(thread, session, command, reply)) [[likely]] {
       run_one(command);
     }
-    if (reply.errors() != errors && reply.error_code() == "OOM" && !NeedsScriptLock(entry))
-        [[unlikely]]
+    // Under a limit that the operator has set, a script also gets Redis's OOM, which stops nothing.
+    if (reply.errors() != errors && reply.error_code() == "OOM" &&
+        (!NeedsScriptLock(entry) || thread.batch.rules().has_derived_limit)) [[unlikely]]
       writes.NoteFailure(entry, args);
   }
   session.has_counted = reply.errors() != errors_before;

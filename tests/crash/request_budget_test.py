@@ -297,6 +297,9 @@ def case_whole_loads(binary, folder):
             expect_refusal("a transaction that renames the list", parse(client.pipeline([
                 ("MULTI",), ("RENAME", "list", "taken"), ("LRANGE", "taken", 0, -1),
                 ("DEL", "taken"), ("EXEC",)])[-1]))
+            expect_refusal("a transaction with a script", parse(client.pipeline([
+                ("MULTI",), ("EVAL", "return redis.call('LRANGE', KEYS[1], 0, -1)", 1, "list"),
+                ("DEL", "list"), ("EXEC",)])[-1])[-1])
             expect_refusal("a script", client.command(
                 "EVAL", "redis.call('LRANGE', KEYS[1], 0, -1) redis.call('DEL', KEYS[1])", 1,
                 "list"))

@@ -91,7 +91,8 @@ bool ReserveReplies(ThreadState& thread, const Session& session, eviction::Reser
   return reserved.Raise(requests, bytes - std::min(bytes, session.reserved.wanted()));
 }
 
-// Runs each queued command that is still permitted, as one element of the reply.
+// Runs each queued command that is still permitted, as one element of the reply. `run_one` returns
+// whether a command that a script has called has lacked memory.
 template <typename RunOne>
 void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedCommand> queue,
               ReplySink& reply, const RunOne& run_one) {
@@ -116,12 +117,15 @@ void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedComma
         [[unlikely]] {
       reply.Error(
           "OOM command not run, because the transaction's replies exceed the request budget");
-    } else if (StillAllowed(thread, session, command, reply)) [[likely]] {
-      run_one(command);
+      writes.NoteFailure(entry, args);
+      continue;
     }
-    // Under a limit that the operator has set, a script also gets Redis's OOM, which stops nothing.
-    if (reply.errors() != errors && reply.error_code() == "OOM" &&
-        (!NeedsScriptLock(entry) || thread.batch.rules().has_derived_limit)) [[unlikely]]
+    const bool has_failed_inside =
+        StillAllowed(thread, session, command, reply) && run_one(command);
+    if (reply.errors() == errors) [[likely]]
+      continue;
+    // A script can also end with Redis's OOM for `maxmemory`, or with an error of its own.
+    if (NeedsScriptLock(entry) ? has_failed_inside : reply.error_code() == "OOM")
       writes.NoteFailure(entry, args);
   }
   session.has_counted = reply.errors() != errors_before;
@@ -254,6 +258,7 @@ void ExecRunner::RunLocked(Session& session, ReplySink& reply, LockedShards& loc
       HF_CHECK(!context.wait && !context.must_wait && !context.run_again);
       thread_.notifier.EndNested();
       thread_.stats.EndNested(call, session, command, reply);
+      return false;
     });
   }
   committer_.CommitFor(session, access, locks);
@@ -306,18 +311,20 @@ Outcome ExecRunner::RunStepwise(Session& session, const CommandEntry& exec, Repl
   return Outcome::kReplied;
 }
 
-void ExecRunner::RunSteps(Session& session, commands::Scripts& scripts, ReplySink& reply) {
+void ExecRunner::RunSteps(Session& session, ScriptRun& scripts, ReplySink& reply) {
   const std::vector<QueuedCommand> queue = std::move(session.transaction.queue);
   session.reserved.Release();  // Each step reserves for itself.
   thread_.script.set_in_exec(true);
   RunQueue(thread_, session, queue, reply, [&](const PreparedCommand& command) {
     if (!NeedsScriptLock(*command.entry)) {
       scripts_.RunStep(session, *command.entry, command.args, reply);
-      return;
+      return false;
     }
+    const uint64_t failures = scripts.memory_failures();
     const CallStats::NestedCall call = thread_.stats.BeginNested(reply);
     scripts_.CallHandler(session, command, scripts, reply);
     thread_.stats.EndNested(call, session, command, reply);
+    return scripts.memory_failures() != failures;
   });
   thread_.script.set_in_exec(false);
 }

@@ -20,6 +20,8 @@
 
 namespace holdfast {
 
+class ScriptRun;
+
 class ExecRunner {
  public:
   ExecRunner(ThreadState& thread, Committer& committer, MemoryAdmission& memory,
@@ -40,7 +42,7 @@ class ExecRunner {
   std::optional<Outcome> HoldUnlessReserved(commands::Session& session,
                                             keyspace::LockedShards& locks, ReplySink& reply);
   void RunLocked(commands::Session& session, ReplySink& reply, keyspace::LockedShards& locks);
-  void RunSteps(commands::Session& session, commands::Scripts& scripts, ReplySink& reply);
+  void RunSteps(commands::Session& session, ScriptRun& scripts, ReplySink& reply);
   Outcome HandOver(commands::Session& session, const commands::CommandEntry& exec, bool stepwise,
                    const ReplySink& reply, keyspace::LockedShards& locks);
   Outcome ParkOrFail(commands::Session& session, Fetched fetched);

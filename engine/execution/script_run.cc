@@ -326,7 +326,9 @@ bool ScriptRun::Call(std::span<const std::string_view> args, ReplySink& reply) n
     if (entry->Has(commands::kWrite)) scheduler_.HasWritten();
     if (scheduler_.Killed()) return false;  // in that moment
   }
+  const uint64_t errors = reply.errors();
   must_move_ = runner_.RunStep(*inside_, *entry, args, reply) == Outcome::kParked;
+  if (reply.errors() != errors && reply.error_code() == "OOM") ++memory_failures_;
   return !must_move_;
 }
 

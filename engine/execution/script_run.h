@@ -39,6 +39,8 @@ class ScriptRun final : public commands::Scripts, private script::Host {
   bool must_move() const { return must_move_; }
   // The script is fast enough for an I/O thread, but cannot be aborted whenever it has to block.
   bool needs_standby() const { return needs_standby_; }
+  // The number of the scripts' commands that were admitted, and then lacked memory.
+  uint64_t memory_failures() const { return memory_failures_; }
   // Of what EVAL and its kin are given.
   static script::Flags DeclaredFlags(const script::Machine& machine,
                                      const commands::CommandEntry& entry,
@@ -107,6 +109,7 @@ class ScriptRun final : public commands::Scripts, private script::Host {
   const uint64_t changes_at_start_;
   std::optional<commands::Session> inside_;  // in whose name the commands of the script run
   SlotGate::Caller caller_;
+  uint64_t memory_failures_ = 0;
   bool read_only_ = false;
   bool allows_oom_ = false;
   bool may_repeat_ = false;

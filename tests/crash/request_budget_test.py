@@ -335,6 +335,23 @@ def case_unforeseen_replies_of_a_transaction(binary, folder):
         expect("the hash is there", client.must("HLEN", "hash") == 1)
 
 
+def case_script_that_lacks_memory_in_a_transaction(binary, folder):
+    """Only the request budget stops later writes, whoever has chosen the limit."""
+    def last_reply(script):
+        return parse(client.pipeline([("MULTI",), ("INCR", "runs"), ("EVAL", script, 0),
+                                      ("DEL", "list"), ("EXEC",)])[-1])[-1]
+
+    for flags in ([], ["--maxmemory", "%dmb" % DERIVED_MB]):
+        with Server(binary, folder, *flags) as server:
+            client = server.client
+            fill(client, "list", 5000)
+            for call in ("call", "pcall"):
+                expect_oom("DEL of a key that the script has not declared",
+                           last_reply("return redis.%s('LRANGE', 'list', 0, -1)" % call))
+            expect("a script's own error stops no write",
+                   last_reply("return redis.error_reply('OOM of my own')") == 1)
+
+
 def case_string_beyond_the_budget(binary, folder):
     """APPEND and GET need no copy of it, and GET gives the value of one instant."""
     parts = [item(n) * 250 for n in range(2 * DERIVED_MB)]

@@ -30,7 +30,7 @@ bool WritesAfterOom::Admits(const commands::CommandEntry& entry, Arguments args)
   if (has_failed_) [[unlikely]] {
     const std::vector<std::string_view> names = KeyNamesOf(entry, args);
     const auto is_kept = [this](std::string_view name) { return kept_keys_.contains(name); };
-    if (writes_ == 0 || names.empty() || NeedsScriptLock(entry) ||
+    if (writes_ == 0 || keeps_all_keys_ || names.empty() || NeedsScriptLock(entry) ||
         std::ranges::any_of(names, is_kept)) {
       for (const std::string_view name : names) kept_keys_.emplace(name);
       return false;
@@ -42,6 +42,8 @@ bool WritesAfterOom::Admits(const commands::CommandEntry& entry, Arguments args)
 
 void WritesAfterOom::NoteFailure(const commands::CommandEntry& entry, Arguments args) {
   has_failed_ = true;
+  keeps_all_keys_ |=
+      NeedsScriptLock(entry) || entry.LockingFor(args) == commands::Locking::kFindsKeys;
   if (MayWriteKeys(entry)) {
     HF_CHECK(writes_ > 0);
     --writes_;

@@ -61,8 +61,6 @@ class TrimFinder {
       Keep(reader.header().first);
       return false;
     }
-    // Redis ends with the block that could reach MAXLEN, even if it has to keep too much of it.
-    const bool is_last = trim_.max_length && Length() < *trim_.max_length + entries;
     for (StreamEntry entry; reader.Next(entry);) {
       const bool is_done = trim_.max_length ? IsShortEnough() : entry.id >= trim_.min_id;
       if (is_done || references_.IsUnread(entry.id)) {
@@ -77,7 +75,7 @@ class TrimFinder {
         ++found_.trimmed;
       }
     }
-    return !is_last;
+    return true;
   }
 
   void Keep(const StreamId& id) {

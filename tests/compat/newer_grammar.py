@@ -47,8 +47,9 @@ def presence(v):
 
 
 def set_if(v):
-    return [key(v), value(v)] + comparison(v) + some(
-        v, [b"GET"], expiration(v, b"KEEPTTL"), presence(v) if v.chance(0.2) else [])
+    """Redis 8.8 wrongly accepts NX and XX after a comparison, so they come before it."""
+    return [key(v), value(v)] + (presence(v) if v.chance(0.1) else []) + comparison(v) + some(
+        v, [b"GET"], expiration(v, b"KEEPTTL"))
 
 
 def msetex(v):

@@ -94,7 +94,10 @@ def draw(v):
         # A stream that is named twice could claim entries with equal delivery times.
         named_twice = has_word(args, b"CLAIM") and b"0" in args and \
             any(args.count(key) > 1 for key in (b"a", b"b"))
-        if not (family_grammars.unsafe(args) or has_word(args, b"ENTRIESREAD") or named_twice):
+        # Redis 8.8 ends such a trim too early.
+        ends_early = has_word(args, b"ACKED") and has_word(args, b"MAXLEN")
+        if not (family_grammars.unsafe(args) or has_word(args, b"ENTRIESREAD") or named_twice
+                or ends_early):
             return args
 
 
@@ -102,11 +105,14 @@ def distinct_delivery_times(v, client, args):
     """Commands that give a delivery time of its own to each entry that XREADGROUP could claim.
 
     The order in which entries are claimed would otherwise depend on the clocks of the two servers.
+    They also acknowledge the deleted entries, which Redis 8.8 would leave pending.
     """
     commands = []
     for key in dict.fromkeys(args):
         for group in facts_of(client, key).get(b"groups", []):
             existing = {entry[0] for entry in client.must("XRANGE", key, "-", "+")}
+            commands += [[b"XACK", key, group[b"name"], entry[0]]
+                         for entry in group[b"pending"] if entry[0] not in existing]
             owned = [entry for entry in group[b"pending"] if entry[1] and entry[0] in existing]
             now_ms = int(time.time() * 1000)
             for (entry_id, owner, _), ago_ms in zip(owned, v.rng.sample(range(9000), len(owned))):
@@ -161,3 +167,17 @@ def same(args, reference, subject):
              b"XREADGROUP": lambda idle: len(str(idle))}.get(name)
     return rough is not None and \
         _rough_idle_times(replies[0], rough) == _rough_idle_times(replies[1], rough)
+
+
+def corrected(client, args, raw):
+    """Redis 8.8 calls an absent entry still referenced. Later versions do not."""
+    result = {b"XDELEX": -1, b"XACKDEL": 1}.get(args[0].upper())
+    if result is None or raw[:1] != b"*":
+        return raw
+    results = parse(raw)
+    first = [arg.upper() for arg in args].index(b"IDS", 2) + 2
+    for at, entry_id in enumerate(args[first:first + len(results)]):
+        whole = entry_id if b"-" in entry_id else entry_id + b"-0"
+        if results[at] == 2 and not client.must("XRANGE", args[1], whole, whole):
+            results[at] = result
+    return b"*%d\r\n" % len(results) + b"".join(b":%d\r\n" % each for each in results)

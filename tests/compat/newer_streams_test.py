@@ -24,7 +24,7 @@ from harness.replication import await_error, catch_up, follow, syncs
 from harness.resp import elements, encode, parse
 from harness.seeds import default_seed
 from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check
-from newer_stream_grammar import distinct_delivery_times, draw, facts_of, has_word, same
+from newer_stream_grammar import corrected, distinct_delivery_times, draw, facts_of, has_word, same
 
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes",
          "--appendfsync", "no"]
@@ -107,6 +107,7 @@ def run_section(servers, section):
         if v.chance(0.01):
             clients[1].must("DEBUG", "SPILL")
         replies = run_step(v, clients, args)
+        replies[0] = corrected(clients[0], args, replies[0])
         expect("seed %d, section %d, %r: %.900r instead of %.900r"
                % (SEED, section, args, replies[1], replies[0]), same(args, *replies))
     heard = list(without(b"keymiss", *events_of(sides, [])))

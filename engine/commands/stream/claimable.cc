@@ -16,44 +16,69 @@ bool IsClaimedLater(const IdleEntry& one, const IdleEntry& other) {
          std::tuple(!other.released, other.pending.delivered_ms, other.pending.id);
 }
 
-}  // namespace
-
-IdleEntries::IdleEntries(const memtable::CollectionView& stream, const memtable::StreamGroup& group,
-                         const ClaimRule& rule)
-    : ms_until_more_(std::max(rule.least_idle_ms, kLeastClaimPauseMs)) {
+template <typename Visit>
+void ForEachPendingEntry(const memtable::CollectionView& stream, const memtable::StreamGroup& group,
+                         UnixMs now_ms, const Visit& visit) {
   if (group.pending == 0) return;
   const uint32_t holder = memtable::ReleasedOwner(stream, group.number);
   memtable::PendingWalk walk(stream, group.number, {});
   for (IdleEntry entry; walk.Next(entry.pending);) {
     entry.released = entry.pending.consumer == holder;
     const UnixMs since_ms = entry.released ? 0 : entry.pending.delivered_ms;
-    entry.idle_ms = std::max<int64_t>(CheckedSub<int64_t>(rule.now_ms, since_ms).value_or(0), 0);
-    if (entry.idle_ms >= rule.least_idle_ms) {
-      heap_.push_back(entry);
-    } else {
-      ms_until_more_ = std::min(ms_until_more_, rule.least_idle_ms - entry.idle_ms);
+    entry.idle_ms = std::max<int64_t>(CheckedSub<int64_t>(now_ms, since_ms).value_or(0), 0);
+    visit(entry);
+  }
+}
+
+}  // namespace
+
+ClaimLimits ClaimLimits::ForCount(uint64_t count) {
+  constexpr uint64_t kMostDeleted = 100;
+  return {.count = count,
+          .most_deleted = count == 0 ? kMostDeleted : std::min(count, kMostDeleted)};
+}
+
+Claimable FindClaimable(const memtable::CollectionView& stream, const memtable::StreamGroup& group,
+                        const ClaimRule& rule, const ClaimLimits& limits,
+                        const std::function<bool(const memtable::StreamId&)>& exists) {
+  std::vector<IdleEntry> heap;
+  ForEachPendingEntry(stream, group, rule.now_ms, [&](const IdleEntry& entry) {
+    if (entry.idle_ms >= rule.least_idle_ms || limits.most_deleted > 0) heap.push_back(entry);
+  });
+  std::ranges::make_heap(heap, IsClaimedLater);
+  Claimable found;
+  for (; !heap.empty() && (limits.count == 0 || found.idle.size() < limits.count);
+       heap.pop_back()) {
+    std::ranges::pop_heap(heap, IsClaimedLater);
+    const IdleEntry& entry = heap.back();
+    const bool is_idle = entry.idle_ms >= rule.least_idle_ms;
+    const bool may_remove = found.deleted.size() < limits.most_deleted;
+    if (!is_idle && (!found.idle.empty() || !may_remove)) break;
+    if (exists(entry.pending.id)) {
+      if (!is_idle) break;
+      found.idle.push_back(entry);
+    } else if (may_remove) {
+      found.deleted.push_back(entry.pending);
     }
   }
-  std::ranges::make_heap(heap_, IsClaimedLater);
-}
-
-bool IdleEntries::Next(IdleEntry& entry) {
-  if (heap_.empty()) return false;
-  std::ranges::pop_heap(heap_, IsClaimedLater);
-  entry = heap_.back();
-  heap_.pop_back();
-  return true;
-}
-
-std::vector<IdleEntry> FindClaimable(const memtable::CollectionView& stream,
-                                     const memtable::StreamGroup& group, const ClaimRule& rule,
-                                     uint64_t count) {
-  std::vector<IdleEntry> found;
-  IdleEntries idle(stream, group, rule);
-  for (IdleEntry entry; (count == 0 || found.size() < count) && idle.Next(entry);) {
-    if (memtable::HasEntry(stream, entry.pending.id)) found.push_back(entry);
-  }
   return found;
+}
+
+Claimable FindClaimable(const memtable::CollectionView& stream, const memtable::StreamGroup& group,
+                        const ClaimRule& rule, const ClaimLimits& limits) {
+  return FindClaimable(stream, group, rule, limits, [&](const memtable::StreamId& id) {
+    return memtable::HasEntry(stream, id);
+  });
+}
+
+int64_t MsUntilMoreAreIdle(const memtable::CollectionView& stream,
+                           const memtable::StreamGroup& group, const ClaimRule& rule) {
+  int64_t wait_ms = std::max(rule.least_idle_ms, kLeastClaimPauseMs);
+  ForEachPendingEntry(stream, group, rule.now_ms, [&](const IdleEntry& entry) {
+    if (entry.idle_ms < rule.least_idle_ms)
+      wait_ms = std::min(wait_ms, rule.least_idle_ms - entry.idle_ms);
+  });
+  return wait_ms;
 }
 
 }  // namespace holdfast::commands

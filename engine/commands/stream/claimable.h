@@ -1,10 +1,11 @@
 // Finds the pending entries that XREADGROUP takes over with its option CLAIM.
 //
-// Pending entries are not indexed by time, so each search reads all those of the group. The objects
-// and functions are used under the lock of the key's shard. Nothing here can fail.
+// Pending entries are not indexed by time, so each search reads all those of the group. The
+// functions are used under the lock of the key's shard. Nothing here can fail.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "holdfast/clock.h"
@@ -23,26 +24,30 @@ struct IdleEntry {
   int64_t idle_ms = 0;  // As in Redis, a released entry has been idle since the time 0.
 };
 
-// Yields the pending entries that have been idle long enough, whether or not they have been
-// deleted. The released ones come first, in the order of their release. The others follow in the
-// order of their delivery times, and then of their IDs.
-class IdleEntries {
- public:
-  IdleEntries(const memtable::CollectionView& stream, const memtable::StreamGroup& group,
-              const ClaimRule& rule);
+struct ClaimLimits {
+  uint64_t count = 0;         // It limits the claimed entries, unless it is 0.
+  uint64_t most_deleted = 0;  // The search passes over any further deleted entries.
 
-  bool Next(IdleEntry& entry);
-  // The time after which more entries may be idle long enough, including future deliveries.
-  int64_t ms_until_more() const { return ms_until_more_; }
-
- private:
-  std::vector<IdleEntry> heap_;
-  int64_t ms_until_more_;
+  // As in Redis, one command removes at most 100 deleted entries, and no more than its COUNT.
+  static ClaimLimits ForCount(uint64_t count);
 };
 
-// Returns the first `count` idle entries that still exist, or all of them if `count` is 0.
-std::vector<IdleEntry> FindClaimable(const memtable::CollectionView& stream,
-                                     const memtable::StreamGroup& group, const ClaimRule& rule,
-                                     uint64_t count);
+struct Claimable {
+  std::vector<IdleEntry> idle;
+  std::vector<memtable::PendingEntry> deleted;  // The stream no longer has these entries.
+};
+
+// Examines the released entries in the order of their release, and then the others in the order of
+// their delivery times and IDs. As in Redis, the deleted entries before the first one that exists
+// are found even if they are not idle yet. `exists` tells whether the stream has an entry.
+Claimable FindClaimable(const memtable::CollectionView& stream, const memtable::StreamGroup& group,
+                        const ClaimRule& rule, const ClaimLimits& limits,
+                        const std::function<bool(const memtable::StreamId&)>& exists);
+Claimable FindClaimable(const memtable::CollectionView& stream, const memtable::StreamGroup& group,
+                        const ClaimRule& rule, const ClaimLimits& limits);
+
+// Returns the time after which more entries may be idle long enough, including future deliveries.
+int64_t MsUntilMoreAreIdle(const memtable::CollectionView& stream,
+                           const memtable::StreamGroup& group, const ClaimRule& rule);
 
 }  // namespace holdfast::commands

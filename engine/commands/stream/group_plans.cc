@@ -135,14 +135,14 @@ void WantClaimable(StreamWants& wants, const StreamGroup& group,
   const bool has_pending = wants.Records(
       {RecordKey::Pending(group.number, {}), RecordKey::Pending(group.number + 1, {})});
   if (!has_name || !has_pending) return;
-  IdleEntries idle(wants.view(), group, rule);
-  uint64_t left = count == 0 ? UINT64_MAX : count;
-  for (IdleEntry next; left > 0 && idle.Next(next);) {
-    const StreamId& id = next.pending.id;
-    if (wants.Record(RecordKey::Entries(id)) && !memtable::HasEntry(wants.view(), id)) continue;
-    if (taker) wants.Transfer(next.pending, *taker);
-    --left;
-  }
+  // Until its page has arrived, an entry is assumed to exist.
+  const Claimable found = FindClaimable(
+      wants.view(), group, rule, ClaimLimits::ForCount(count), [&](const StreamId& id) {
+        return !wants.Record(RecordKey::Entries(id)) || memtable::HasEntry(wants.view(), id);
+      });
+  for (const PendingEntry& deleted : found.deleted) wants.Removal(group.number, deleted);
+  if (!taker) return;
+  for (const IdleEntry& idle : found.idle) wants.Transfer(idle.pending, *taker);
 }
 
 }  // namespace

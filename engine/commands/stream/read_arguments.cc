@@ -148,7 +148,7 @@ bool HasForGroup(std::span<const std::string_view> args, keyspace::KeyAccess& ac
   const auto last = memtable::LastEntryId(stream);
   if (last && *last > group->last_id) return true;
   const auto rule = ClaimRuleOf(args, access);
-  return rule && !FindClaimable(stream, *group, *rule, 1).empty();
+  return rule && !FindClaimable(stream, *group, *rule, {.count = 1}).idle.empty();
 }
 
 std::optional<int64_t> MsUntilClaimable(const CommandSpec& spec,
@@ -161,7 +161,7 @@ std::optional<int64_t> MsUntilClaimable(const CommandSpec& spec,
   const memtable::CollectionView stream(entry);
   const auto group = memtable::FindGroup(stream, *ValueOfReadOption(args, "group"));
   if (!group) return std::nullopt;
-  return IdleEntries(stream, *group, *rule).ms_until_more();
+  return MsUntilMoreAreIdle(stream, *group, *rule);
 }
 
 size_t FirstStream(std::span<const std::string_view> args) {

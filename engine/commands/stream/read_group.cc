@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "engine/commands/arguments.h"
@@ -36,6 +37,7 @@ struct Delivery {
   bool is_new = false;  // else of what he has pending
   bool claims = false;  // The reply has the idle time and the delivery count of each entry.
   std::vector<IdleEntry> claimed;
+  std::vector<PendingEntry> deleted;  // CLAIM has met them, and they stop being pending.
   std::vector<StreamEntry> entries;
   // Of these entries that have gone keep their id, and nothing else.
   static bool IsThere(const StreamEntry& entry) { return entry.values != nullptr; }
@@ -146,10 +148,9 @@ class GroupRead {
                       .is_new = id == memtable::kLastStreamId,
                       .claims = claims,
                       .claimed = {},
+                      .deleted = {},
                       .entries = {}};
-    if (claims)
-      delivery.claimed =
-          FindClaimable(view, group, {*parsed_.claim_idle_ms, ctx_.now_ms}, parsed_.count);
+    if (claims) FindClaims(view, group, delivery);
     if (delivery.is_new) {
       // A stream may be named twice.
       StreamId& last = read_up_to_.try_emplace(KeyOf(stream), group.last_id).first->second;
@@ -166,6 +167,17 @@ class GroupRead {
       AddNewlyGiven(stream, view, group, id, delivery.entries);
     }
     deliveries_.push_back(std::move(delivery));
+  }
+
+  // The plan cannot foresee which deleted entries a second search of the same stream would meet.
+  void FindClaims(const CollectionView& view, const StreamGroup& group, Delivery& delivery) {
+    const bool is_first = searched_.insert(KeyOf(delivery.stream)).second;
+    Claimable found =
+        FindClaimable(view, group, {*parsed_.claim_idle_ms, ctx_.now_ms},
+                      {.count = parsed_.count, .most_deleted = is_first ? removals_left_ : 0});
+    removals_left_ -= found.deleted.size();
+    delivery.claimed = std::move(found.idle);
+    delivery.deleted = std::move(found.deleted);
   }
 
   std::vector<StreamEntry> PendingOf(const CollectionView& view, const StreamGroup& group,
@@ -256,6 +268,10 @@ class GroupRead {
     if (changed.created()) ctx_.Notify(EventClass::kStream, "xgroup-createconsumer", key);
     if (changed.created() && (delivery.entries.empty() || parsed_.acknowledged))
       LogConsumer(ctx_, key.name(), parsed_.group, parsed_.consumer);
+    for (const PendingEntry& deleted : delivery.deleted) {
+      changed.Forget(deleted);
+      LogWithIds(ctx_, {"XACK", key.name(), parsed_.group}, {&deleted.id, 1});
+    }
     for (const IdleEntry& claimed : delivery.claimed) {
       Redeliver(delivery, claimed.pending, changed);
       changed.SetActive();
@@ -312,6 +328,8 @@ class GroupRead {
   std::vector<StreamId> ids_;
   std::vector<Delivery> deliveries_;
   std::unordered_map<std::string_view, StreamId> read_up_to_;
+  std::unordered_set<std::string_view> searched_;
+  uint64_t removals_left_ = ClaimLimits::ForCount(parsed_.count).most_deleted;
 };
 
 }  // namespace

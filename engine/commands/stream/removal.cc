@@ -55,7 +55,7 @@ class DeletionFinder {
     if (acknowledges && (is_repeated || !memtable::FindPending(stream_, acknowledging_, id)))
       return DeleteResult::kNotFound;
     if (!is_repeated) NotePending(id);
-    if (references_ == References::kAcknowledged &&
+    if (references_ == References::kAcknowledged && memtable::HasEntry(stream_, id) &&
         (groups_.IsUnread(id) || groups_.IsPending(id, acknowledging_))) {
       return DeleteResult::kStillReferenced;
     }

@@ -27,8 +27,7 @@ struct SetOptions {
 
 enum class OptionsOf : uint8_t { kSet, kMSetEx, kGetEx };
 
-// As in Redis, NX or XX may follow a comparison but not precede it, and a comparison may be
-// repeated with another operand.
+// As in Redis, a comparison may be repeated with another operand.
 bool TakeComparison(std::span<const std::string_view> args, size_t& i, SetOptions& options) {
   const auto kind = Comparison::KindNamed(args[i]);
   if (!kind || i + 1 == args.size() || options.only_absent || options.only_present) return false;
@@ -37,10 +36,11 @@ bool TakeComparison(std::span<const std::string_view> args, size_t& i, SetOption
   return true;
 }
 
-// Redis and Valkey log `MSETEX ... EX 5 EX 7` as `... EX 5 PXAT time`. With `mixed_times`, such
-// options are accepted, and the last one counts.
+// With `is_logged`, it also accepts what only a log has. Redis and Valkey log `MSETEX ... EX 5 EX
+// 7` as `... EX 5 PXAT time`, of which the last one counts. Redis 8.8 lets NX or XX follow a
+// comparison.
 std::optional<SetOptions> ParseOptions(std::span<const std::string_view> args, size_t first,
-                                       OptionsOf command, bool mixed_times = false) {
+                                       OptionsOf command, bool is_logged = false) {
   SetOptions options;
   const bool sets = command != OptionsOf::kGetEx;
   const Expiration plain = sets ? Expiration::kKeep : Expiration::kPersist;
@@ -52,10 +52,12 @@ std::optional<SetOptions> ParseOptions(std::span<const std::string_view> args, s
     } else if (command == OptionsOf::kSet && IsToken(args[i], "get")) {
       options.get = true;
     } else if (command != OptionsOf::kSet || !TakeComparison(args, i, options)) {
-      if (mixed_times) options.expiration = {};
+      if (is_logged && command == OptionsOf::kMSetEx) options.expiration = {};
       if (!options.expiration.Take(args, i, plain)) return std::nullopt;
     }
   }
+  if (options.comparison && (options.only_absent || options.only_present) && !is_logged)
+    return std::nullopt;
   return options;
 }
 
@@ -150,14 +152,14 @@ void Set(CommandContext& ctx) {
     SetToArgument(ctx, ctx.keys[0], ctx.access.ForOverwrite(ctx.keys[0]), 2, kNoExpiry);
     return ctx.reply.Ok();
   }
-  const auto options = ParseOptions(ctx.args, 3, OptionsOf::kSet);
+  const auto options = ParseOptions(ctx.args, 3, OptionsOf::kSet, ctx.access.replaying());
   if (!options) return ctx.reply.Error(errors::kSyntax);
   SetWithOptions(ctx, *options);
 }
 
 Need NeedOfSet(std::span<const std::string_view> args) {
   if (args.size() == 3) return Need::kNothing;
-  return NeedOf(ParseOptions(args, 3, OptionsOf::kSet));
+  return NeedOf(ParseOptions(args, 3, OptionsOf::kSet, true));
 }
 
 // An option's name counts anywhere after the value, as in Redis: the arguments may still be wrong.

@@ -18,7 +18,11 @@ TEST_F(NewerCommandsTest, SetComparesTheOldValue) {
           {"SET k 2 IFDNE 65CD25028F98F158 GET", "\"1\""},
           {"SET k 2 IFDEQ 65cd GET", "ERR must be exactly 16 hexadecimal characters"},
           {"SET k 2 NX IFEQ 1", "ERR syntax error"},
+          {"SET k 2 IFEQ 1 XX", "ERR syntax error"},
+          {"SET k 2 IFNE 0 GET NX", "ERR syntax error"},
           {"GET k", "\"1\""}});
+  EXPECT_EQ(Replay("SET logged 1 IFNE 0 NX"), "");  // Redis 8.8 accepts and logs this.
+  Expect({{"GET logged", "\"1\""}});
   EXPECT_THAT(Effects("SET k 2 IFEQ 0"), IsEmpty());
   EXPECT_THAT(Effects("SET k 2 IFEQ 1"), ElementsAre("SET k 2"));
   EXPECT_THAT(Effects("SET k 3 IFNE 1 PX 5"), ElementsAre("SET k 3 PXAT 1700000000005"));

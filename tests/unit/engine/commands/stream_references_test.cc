@@ -48,6 +48,39 @@ TEST_F(StreamReferencesTest, XackdelKeepsWhatAnotherGroupNeeds) {
   EXPECT_THAT(Effects("XACKDEL s g IDS 1 3"), ElementsAre("XDEL s 3-0", "XACK s g 3-0"));
 }
 
+TEST_F(StreamReferencesTest, AnAbsentEntryIsNotStillReferenced) {
+  Run("XGROUP CREATE s h 0");
+  Expect({{"XDEL s 1 2", "2"},
+          {"XDELEX s ACKED IDS 3 1 3 9", "[-1, 2, -1]"},
+          {"XACKDEL s g ACKED IDS 2 2 3", "[1, 2]"}});
+}
+
+TEST_F(StreamReferencesTest, ATrimGoesOnBehindPendingEntries) {
+  for (const int per_block : {1, 2, 3, 100}) {
+    Run(fmt::format("CONFIG SET stream-node-max-entries {}", per_block));
+    Run("DEL t");
+    for (int i = 1; i <= 9; ++i) Run(fmt::format("XADD t {}-0 n {}", i, i));
+    Run("XGROUP CREATE t g 0");
+    Run("XREADGROUP GROUP g ann STREAMS t >");
+    Expect({{"XACK t g 4 5 6 7 8 9", "6"}, {"XTRIM t MAXLEN 7 ACKED", "2"}});
+    EXPECT_THAT(Run("XRANGE t 3 + COUNT 2"), HasSubstr(R"(["3-0", ["n", "3"]], ["6-0", )"));
+  }
+}
+
+TEST_F(StreamReferencesTest, ClaimRemovesTheDeletedEntriesThatItMeets) {
+  Run("XREADGROUP GROUP g ann STREAMS s >");
+  Run("XDEL s 1 2 4");
+  // Nothing is idle, so the search ends at the first entry that exists, or at its COUNT.
+  EXPECT_THAT(Effects("XREADGROUP GROUP g ann COUNT 1 CLAIM 50 STREAMS s >"),
+              ElementsAre("XACK s g 1-0"));
+  EXPECT_THAT(Effects("XREADGROUP GROUP g ann CLAIM 50 STREAMS s >"), ElementsAre("XACK s g 2-0"));
+  AdvanceMs(50);
+  EXPECT_THAT(Run("XREADGROUP GROUP g ann CLAIM 50 STREAMS s 0"), HasSubstr(R"("4-0")"));
+  AdvanceMs(50);
+  Run("XREADGROUP GROUP g bob CLAIM 50 STREAMS s >");
+  Expect({{"XPENDING s g", R"([2, "3-0", "5-0", [["bob", "2"]]])"}});
+}
+
 TEST_F(StreamReferencesTest, TrimsAreLoggedInOldCommands) {
   Run("XACK s g 1 3");
   const std::string reset = "XSETID s 5-0 MAXDELETEDID 0-0 MAXDELETEDID 0-0";

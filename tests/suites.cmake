@@ -90,7 +90,8 @@ mark_long("compat/differential tiered long" compat/events compat/harnesses crash
           crash/full_disk_swarm crash/large_collections crash/large_restore crash/memory_bound
           crash/operator_swarm crash/operator_swarm_checks crash/quota crash/swarm_checks libraries)
 # Each of these covers one feature, and tools/dev/check runs it when that feature's code changes.
-mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob compat/loading
+mark_long(compat/cache_advice compat/dump compat/field_expiry compat/glob
+          compat/length_boundaries compat/loading
           compat/log_loads_in_redis compat/migration_guide compat/newer_commands compat/newer_streams
           compat/paging compat/procedures compat/rdb_export compat/rdb_import compat/replica_of
           compat/script_libraries compat/streams compat/stress_tool compat/suite_rules

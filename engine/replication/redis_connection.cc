@@ -97,7 +97,7 @@ Result<SyncOffer> RedisConnection::RequestStream(const std::string& id, uint64_t
   // A primary may refuse these options. Without the last capability, Holdfast would not send JSON
   // documents or Bloom filters. Valkey chooses the format of its RDB file by the version.
   HF_TRY(Ask({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "holdfast"}, "-"));
-  HF_TRY(Ask({"REPLCONF", "version", "9.1.0"}, "-"));
+  HF_TRY(Ask({"REPLCONF", "version", "9.2.0"}, "-"));
   const std::string wanted = id.empty() ? "?" : id;
   const std::string next = id.empty() ? "-1" : std::to_string(offset + 1);
   psync_answer_ = "";

@@ -67,20 +67,29 @@ struct BackLength {
   std::string_view view() const { return {bytes.data(), size}; }
 };
 
-// Redis moves on to another byte at one less than what fits.
+// Most versions of Redis move on to another byte at one less than what fits, and begin the length
+// with a zero there. Some releases of Redis 8.8, 8.10 and Valkey 9.1 leave that byte out.
 size_t BytesOfBackLength(uint64_t length) {
   if (length <= 127) return 1;
   return length < 16'383 ? 2 : length < 2'097'151 ? 3 : length < 268'435'455 ? 4 : 5;
 }
 
-BackLength MakeBackLength(uint64_t length) {
-  const size_t size = BytesOfBackLength(length);
+BackLength MakeBackLength(uint64_t length, size_t size) {
   BackLength back{{}, size};
   for (size_t i = 0; i < size; ++i) {
     const uint64_t bits = length >> (7 * (size - 1 - i)) & 127;
     back.bytes[i] = static_cast<char>(i == 0 ? bits : bits | 128);
   }
   return back;
+}
+
+bool HasTwoBackLengths(uint64_t length) {
+  return length >> (7 * (BytesOfBackLength(length) - 1)) == 0;
+}
+
+// The form and the bytes of a string, without the length behind them.
+size_t BytesOfTextElement(size_t length) {
+  return (length < kMiddleText ? 1 : length < kLongText ? 2 : 5) + length;
 }
 
 }  // namespace
@@ -219,8 +228,9 @@ Status PackedReader::ReadListpackElement(uint8_t first, PackedElement& element) 
 }
 
 Status PackedReader::CheckBackLength(size_t element_bytes) {
-  const BackLength expected = MakeBackLength(element_bytes);
-  if (HF_TRY(Take(expected.size)) == expected.view()) return {};
+  const bool is_narrow = HasTwoBackLengths(element_bytes) && !run_.substr(at_).starts_with('\0');
+  const size_t size = BytesOfBackLength(element_bytes) - (is_narrow ? 1 : 0);
+  if (HF_TRY(Take(size)) == MakeBackLength(element_bytes, size).view()) return {};
   return DamagedRun("the two lengths of an element in a listpack differ");
 }
 
@@ -335,8 +345,12 @@ Result<bool> PackedReader::NextOfIntset(PackedElement& element) {
 // ---- writing
 
 size_t ListpackBytesOfText(size_t length) {
-  const size_t head = length < kMiddleText ? 1 : length < kLongText ? 2 : 5;
-  return head + length + BytesOfBackLength(head + length);
+  const size_t element_bytes = BytesOfTextElement(length);
+  return element_bytes + BytesOfBackLength(element_bytes);
+}
+
+bool SuitsEveryListpack(size_t length) {
+  return length < ListpackWriter::kMaxBytes && !HasTwoBackLengths(BytesOfTextElement(length));
 }
 
 size_t ListpackBytesOfInteger(int64_t integer) {
@@ -351,7 +365,7 @@ void ListpackWriter::Clear() {
 }
 
 void ListpackWriter::PutBackLength(size_t element_bytes) {
-  run_ += MakeBackLength(element_bytes).view();
+  run_ += MakeBackLength(element_bytes, BytesOfBackLength(element_bytes)).view();
   ++count_;
 }
 

@@ -95,6 +95,9 @@ class PackedReader {
 // What an element takes in a listpack, with its length behind it.
 size_t ListpackBytesOfText(size_t length);
 size_t ListpackBytesOfInteger(int64_t integer);
+// Whether all versions of Redis and Valkey read a text of this length from a listpack. They
+// disagree on the encoding of three lengths, of which the shortest is 16,378 bytes.
+bool SuitsEveryListpack(size_t length);
 
 // Byte for byte as Redis would have it after appending the same elements.
 class ListpackWriter {

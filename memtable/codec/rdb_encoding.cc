@@ -55,8 +55,15 @@ constexpr std::string_view kTypeNames[] = {"string",
                                            "hash (listpack, field TTLs)",
                                            "stream (fourth form)",
                                            "stream (fifth form)",
-                                           "sparse array"};
-static_assert(std::size(kTypeNames) == static_cast<size_t>(RdbType::kArray) + 1);
+                                           "sparse array",
+                                           "hash (template, listpack)",
+                                           "hash (template ID, listpack)",
+                                           "hash (template)",
+                                           "hash (template ID)",
+                                           "Roaring bitmap",
+                                           "set with expiring members (listpack)",
+                                           "set with expiring members"};
+static_assert(std::size(kTypeNames) == static_cast<size_t>(RdbType::kSetMemberTtls) + 1);
 
 template <typename T>
 bool Fits(int64_t value) {
@@ -67,7 +74,9 @@ std::unexpected<Error> Corrupt(const char* what) { return MakeError(ErrorCode::k
 
 }  // namespace
 
-std::string_view RdbTypeName(uint8_t type) {
+std::string_view RdbTypeName(uint8_t type, bool of_valkey) {
+  if (of_valkey && type == kValkeyHashFieldTtls) return "hash (field TTLs)";
+  if (of_valkey && type >= kValkeyPathHash) return type == kValkeyPathHash ? "path hash" : "";
   return type < std::size(kTypeNames) ? kTypeNames[type] : std::string_view();
 }
 

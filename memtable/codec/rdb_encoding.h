@@ -47,7 +47,18 @@ enum class RdbType : uint8_t {
   kStreamListpacks4 = 26,
   kStreamListpacks5 = 27,
   kArray = 28,
+  kHashTemplateListpack = 29,
+  kHashTemplateListpackById = 30,
+  kHashTemplateArray = 31,
+  kHashTemplateArrayById = 32,
+  kRoaringBitmap = 33,
+  kSetListpackMemberTtls = 34,
+  kSetMemberTtls = 35,
 };
+
+// Valkey has its own meanings for the numbers from 22 on.
+inline constexpr uint8_t kValkeyHashFieldTtls = 22;
+inline constexpr uint8_t kValkeyPathHash = 23;
 
 // Stored on disk: never renumber. What stands where a type may stand, before the code of a library
 // of functions; the second is that of Redis 7.0 before it was released.
@@ -55,7 +66,7 @@ inline constexpr uint8_t kRdbLibrary = 245;
 inline constexpr uint8_t kRdbLibraryPreGa = 246;
 
 // "hash (listpack)"; empty for a byte that is no type.
-std::string_view RdbTypeName(uint8_t type);
+std::string_view RdbTypeName(uint8_t type, bool of_valkey = false);
 
 class RdbEncoder {
  public:

@@ -38,9 +38,9 @@ std::unexpected<Error> BadFormat(std::string why) {
 }
 
 // Why the payload's first byte, which is no type that can be read, is refused.
-std::unexpected<Error> RefuseType(uint8_t type, std::string_view module_name) {
-  std::string name(RdbTypeName(type));
-  if (name.empty()) return BadFormat("unknown value type " + std::to_string(type));
+std::unexpected<Error> RefuseType(uint8_t type, const DecodedValue& value) {
+  const std::string& module_name = value.module.name;
+  std::string name(RdbTypeName(type, value.of_valkey));
   if (!module_name.empty()) name.append(" (").append(module_name).append(")");
   return MakeError(ErrorCode::kUnsupported, "values of type " + name + " are not supported");
 }
@@ -104,7 +104,7 @@ Result<uint8_t> ReadPayloadType(RdbDecoder& decoder, uint16_t version) {
     type = decoder.GetByte();
   }
   if (!type) return BadFormat("payload without a value");
-  if (version >= kValkeyPayloadVersion && *type >= static_cast<uint8_t>(RdbType::kStreamListpacks4))
+  if (RdbTypeName(*type, version >= kValkeyPayloadVersion).empty())
     return BadFormat("unknown value type " + std::to_string(*type));
   return *type;
 }
@@ -115,11 +115,15 @@ Result<uint16_t> CheckFooter(std::string_view payload) {
     return MakeError(ErrorCode::kCorruption, "payload shorter than its footer");
   }
   const size_t covered = payload.size() - kChecksumBytes;
-  if (Crc64(0, payload.substr(0, covered)) != GetLittleEndian(payload.substr(covered))) {
-    return MakeError(ErrorCode::kCorruption, "payload checksum is wrong");
-  }
-  return static_cast<uint16_t>(
+  const auto version = static_cast<uint16_t>(
       GetLittleEndian(payload.substr(covered - kVersionBytes, kVersionBytes)));
+  const uint64_t checksum = GetLittleEndian(payload.substr(covered));
+  // Redis 8 leaves the checksum out of the payloads that it logs and replicates by itself.
+  const bool is_omitted =
+      checksum == 0 && version > kPayloadVersion74 && version < kValkeyPayloadVersion;
+  if (!is_omitted && Crc64(0, payload.substr(0, covered)) != checksum)
+    return MakeError(ErrorCode::kCorruption, "payload checksum is wrong");
+  return version;
 }
 
 // Of the fields that are not due.
@@ -236,6 +240,11 @@ Result<CollectionValue> DecodeModuleValue(const DecodedValue& decoded) {
   return value;
 }
 
+bool IsPathHashPayload(std::string_view payload) {
+  return payload.starts_with(static_cast<char>(kValkeyPathHash)) &&
+         CheckFooter(payload).value_or(0) >= kValkeyPayloadVersion;
+}
+
 std::optional<ModuleId> ModuleOfPayload(std::string_view payload) {
   RdbDecoder decoder(payload);
   if (ReadPayloadType(decoder, kFirstVersionWithKeyMetadata) !=
@@ -265,7 +274,7 @@ Result<DecodedValue> DecodePayload(std::string_view payload) {
     value.value = decoder.rest();
     return value;
   }
-  if (type != static_cast<uint8_t>(RdbType::kString)) return RefuseType(type, value.module.name);
+  if (type != static_cast<uint8_t>(RdbType::kString)) return RefuseType(type, value);
   auto bytes = decoder.GetString();
   if (!bytes) return BadFormat(std::move(bytes).error().message);
   value.bytes = *std::move(bytes);

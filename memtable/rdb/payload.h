@@ -68,6 +68,8 @@ std::string EncodeCollectionPayload(const CollectionForm& form, const EachItem& 
 Result<DecodedValue> DecodePayload(std::string_view payload);
 // Makes the value of a type that has a codec. Its errors are those of DecodePayload.
 Result<CollectionValue> DecodeModuleValue(const DecodedValue& decoded);
+// Redis has another meaning for the first byte of Valkey's path hash.
+bool IsPathHashPayload(std::string_view payload);
 // Returns the ID of a module's value without checking the rest of the payload.
 std::optional<ModuleId> ModuleOfPayload(std::string_view payload);
 

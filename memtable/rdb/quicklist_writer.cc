@@ -13,7 +13,7 @@ constexpr size_t kReckonedOverhead = 8;
 }  // namespace
 
 void QuicklistWriter::Append(std::string_view element) {
-  if (element.size() >= plain_bytes_) {
+  if (element.size() >= plain_bytes_ || !SuitsEveryListpack(element.size())) {
     EndNode();
     return PutNode(QuicklistNode::kPlain, element);
   }

@@ -1,6 +1,6 @@
-// Writes a list as redis-server 7.0 does, in listpack nodes of up to 8 KiB. An element that is too
-// long for any listpack gets a node of its own. The bytes equal those of a Redis list to whose tail
-// the same elements were pushed.
+// Writes a list as redis-server 7.0 does, in listpack nodes of up to 8 KiB. An element that some
+// version could not read from a listpack gets a plain node. Otherwise the bytes equal those of a
+// Redis list to whose tail the same elements were pushed.
 //
 //   QuicklistWriter writer(out, compress);
 //   for (element : list) writer.Append(element);

@@ -21,6 +21,7 @@ enum class Layout : uint8_t {
   kRun,         // all in one packed run
   kNodes,       // their number, then a packed run for each
   kTypedNodes,  // the same, each behind its QuicklistNode
+  kTemplate,    // see hash_template.h
 };
 
 // Where it says when a hash's fields expire.
@@ -63,6 +64,10 @@ constexpr RdbCollectionForm kForms[] = {
     {RdbType::kHashListpackFieldTtlsPreGa, ValueType::kHash, Layout::kRun, {}, Times::kInRun},
     {RdbType::kHashFieldTtls, ValueType::kHash, Layout::kItems, {}, Times::kSinceLeast},
     {RdbType::kHashListpackFieldTtls, ValueType::kHash, Layout::kRun, {}, Times::kInRunToo},
+    {RdbType::kHashTemplateListpack, ValueType::kHash, Layout::kTemplate},
+    {RdbType::kHashTemplateListpackById, ValueType::kHash, Layout::kTemplate},
+    {RdbType::kHashTemplateArray, ValueType::kHash, Layout::kTemplate},
+    {RdbType::kHashTemplateArrayById, ValueType::kHash, Layout::kTemplate},
 };
 // The numbers from there on are Redis's alone.
 constexpr RdbCollectionForm kValkeyForm = {
@@ -119,8 +124,11 @@ std::optional<ValueType> CollectionOfRdbType(uint8_t rdb_type, bool of_valkey) {
 
 // ---- reading
 
-CollectionReader::CollectionReader(uint8_t rdb_type, RdbDecoder& in, bool of_valkey)
-    : form_(KnownFormOf(rdb_type, of_valkey)), in_(in) {}
+CollectionReader::CollectionReader(uint8_t rdb_type, RdbDecoder& in, bool of_valkey,
+                                   const HashTemplates* templates)
+    : form_(KnownFormOf(rdb_type, of_valkey)), in_(in) {
+  if (form_.layout == Layout::kTemplate) template_hash_.emplace(form_.rdb_type, in, templates);
+}
 
 Status CollectionReader::Begin() {
   begun_ = true;
@@ -131,8 +139,9 @@ Status CollectionReader::Begin() {
 }
 
 Result<bool> CollectionReader::Next(CollectionItem& item) {
-  if (!begun_) HF_TRY_STATUS(Begin());
   item = {};
+  if (template_hash_) return template_hash_->Next(item.name, item.value);
+  if (!begun_) HF_TRY_STATUS(Begin());
   const bool more = HF_TRY(form_.layout == Layout::kItems ? NextOfItems(item) : NextOfRuns(item));
   if (!more && empty_) return MakeError(ErrorCode::kNotFound, "a collection without items");
   empty_ = false;
@@ -257,13 +266,14 @@ void AppendScore(ListpackWriter& run, double score) {
   run.Append(std::string_view(text, end));
 }
 
-// A small hash or sorted set. False: it is too long for that, nothing was written.
+// A small hash or sorted set. False: it does not suit a listpack, and nothing was written.
 bool EncodePacked(std::string& out, ValueType type, const EachItem& each, bool compress) {
   const bool hash = type == ValueType::kHash;
   ListpackWriter run;
   bool fits = true;
   each([&](const CollectionItem& item) -> Status {
-    fits = fits && run.size() + item.name.size() + item.value.size() < ListpackWriter::kMaxBytes;
+    fits = fits && SuitsEveryListpack(item.name.size()) && SuitsEveryListpack(item.value.size()) &&
+           run.size() + item.name.size() + item.value.size() < ListpackWriter::kMaxBytes;
     if (!fits) return MakeError(ErrorCode::kNoSpace, "too long for a listpack");
     run.Append(item.name);
     if (hash) {

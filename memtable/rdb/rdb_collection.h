@@ -19,6 +19,7 @@
 #include "memtable/codec/listpack.h"
 #include "memtable/codec/rdb_encoding.h"
 #include "memtable/entry.h"
+#include "memtable/rdb/hash_template.h"
 
 namespace holdfast::memtable {
 
@@ -44,7 +45,9 @@ struct RdbCollectionForm;  // how one RdbType lays a collection out
 class CollectionReader {
  public:
   // `rdb_type` begins a collection; `in` outlives the reader, which alone uses it until the end.
-  CollectionReader(uint8_t rdb_type, RdbDecoder& in, bool of_valkey = false);
+  // `templates` are those of the RDB file, if the value is in one.
+  CollectionReader(uint8_t rdb_type, RdbDecoder& in, bool of_valkey = false,
+                   const HashTemplates* templates = nullptr);
   // False: that was the last, and the decoder stands behind the value. After that, or an error, not
   // called again.
   Result<bool> Next(CollectionItem& item);
@@ -74,6 +77,7 @@ class CollectionReader {
   PackedElement first_;
   PackedElement second_;
   PackedElement third_;
+  std::optional<TemplateHashReader> template_hash_;
 };
 
 // All of it; an error of `take` ends it.

@@ -99,7 +99,7 @@ void RdbLargeCollection::AddToListNode(const char* code) {
   const std::string_view element = text.view();
   if (list_node_.size() + element.size() + kListElementOverheadBytes > kListNodeBytes)
     EndListNode();
-  if (element.size() < memtable::ListpackWriter::kMaxBytes) return list_node_.Append(element);
+  if (memtable::SuitsEveryListpack(element.size())) return list_node_.Append(element);
   HF_CHECK(list_node_.count() == 0);
   out_.PutLength(static_cast<uint64_t>(memtable::QuicklistNode::kPlain));
   out_.PutString(element);

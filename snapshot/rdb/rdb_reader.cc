@@ -23,6 +23,8 @@ constexpr std::string_view kBloomFilterOfValkey = "bloomfltr";
 
 // Stored on disk: never renumber. What stands where a value's type may stand.
 enum RdbOpcode : uint8_t {
+  kNoEviction = 241,
+  kHashTemplate = 242,                       // In Valkey's files it marks a command.
   kKeyMetadata = memtable::kRdbKeyMetadata,  // In Valkey's files it marks a slot import.
   kSlotInfo = 244,
   kLibrary = memtable::kRdbLibrary,
@@ -42,6 +44,7 @@ constexpr size_t kHeaderBytes = 9;
 constexpr std::string_view kMagic = "REDIS";  // and a version of four digits
 constexpr std::string_view kValkeyMagic = "VALKEY";
 constexpr int kFirstVersionWithChecksum = 5;
+constexpr int kFirstVersionWithTemplates = 15;
 constexpr size_t kShownBytes = 64;  // of a name, in a message
 
 std::unexpected<Error> Corrupt(std::string what) {
@@ -79,9 +82,23 @@ Status SkipSparseArray(memtable::RdbDecoder& in) {
   return {};
 }
 
+// A path hash has the number of its paths, and then each path with its fields and their values.
+Status SkipPathHash(memtable::RdbDecoder& in) {
+  std::string text;
+  for (uint64_t paths = HF_TRY(in.GetLength()); paths > 0; --paths) {
+    HF_TRY_STATUS(in.GetString(text));
+    for (uint64_t fields = HF_TRY(in.GetLength()); fields > 0; --fields) {
+      HF_TRY_STATUS(in.GetString(text));
+      HF_TRY_STATUS(in.GetString(text));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 bool HasUnsupportedType(std::string_view payload) {
+  if (memtable::IsPathHashPayload(payload)) return true;
   memtable::RdbDecoder in(payload);
   Result<uint8_t> type = in.GetByte();
   if (type == memtable::kRdbKeyMetadata && memtable::SkipKeyMetadata(in)) type = in.GetByte();
@@ -124,18 +141,18 @@ Status RdbReader::CheckVersion() const {
 // What begins nothing that is known here.
 std::unexpected<Error> RdbReader::RefuseByte(uint8_t byte) const {
   std::string what = fmt::format("byte {} at offset {} ", byte, position() - 1);
-  const int newest = of_valkey_ ? kValkeyRdbVersion : kRdbVersionMax;
+  const int newest = of_valkey_ ? kValkeyRdbVersionMax : kRdbVersionMax;
   if (version_ <= newest) return Corrupt(what + "is not a valid type or opcode");
   return Unsupported(fmt::format(
       "{}is an unknown type or opcode of {}RDB version {}; versions up to {} are supported", what,
       of_valkey_ ? "Valkey's " : "", version_, newest));
 }
 
-// Valkey gave one number another meaning, and does not have the types of Redis 8.
+// In a file of an older version, the number of a newer type is damage.
 std::string_view RdbReader::TypeName(uint8_t type) const {
-  if (of_valkey_ && type >= static_cast<uint8_t>(RdbType::kStreamListpacks4)) return {};
-  const bool differs = of_valkey_ && type == static_cast<uint8_t>(RdbType::kHashFieldTtlsPreGa);
-  return memtable::RdbTypeName(differs ? static_cast<uint8_t>(RdbType::kHashFieldTtls) : type);
+  if (type > static_cast<uint8_t>(RdbType::kArray) && version_ < kFirstVersionWithTemplates)
+    return {};
+  return memtable::RdbTypeName(type, of_valkey_);
 }
 
 Result<bool> RdbReader::Next(RdbEntry& entry) {
@@ -197,21 +214,39 @@ Result<bool> RdbReader::ReadItem(uint8_t opcode, RdbEntry& entry) {
       HF_TRY_STATUS(ReadEnd());
       return false;
     case kKeyMetadata:
-      if (of_valkey_)
-        return Unsupported("it was written by a cluster node that was importing slots");
-      if (version_ < memtable::kFirstVersionWithKeyMetadata) return RefuseByte(opcode);
-      HF_TRY_STATUS(memtable::SkipKeyMetadata(in_));
+    case kHashTemplate:
+    case kNoEviction:
+      HF_TRY_STATUS(ReadNewerItem(opcode));
       return false;
     default:
       return ReadKey(opcode, entry);
   }
 }
 
+// Redis and Valkey have given these opcodes different meanings.
+Status RdbReader::ReadNewerItem(uint8_t opcode) {
+  if (of_valkey_) {
+    if (opcode == kKeyMetadata)
+      return Unsupported("it was written by a cluster node that was importing slots");
+    if (opcode == kHashTemplate && version_ > kValkeyRdbVersion)
+      return Unsupported("it contains the commands of a forkless synchronization");
+    return RefuseByte(opcode);
+  }
+  if (opcode == kKeyMetadata && version_ >= memtable::kFirstVersionWithKeyMetadata)
+    return memtable::SkipKeyMetadata(in_);
+  if (version_ < kFirstVersionWithTemplates) return RefuseByte(opcode);
+  if (opcode == kHashTemplate) return hash_templates_.ReadRecord(in_);
+  // Without the mark, a cache could delete a key that its user relies on.
+  return Unsupported(
+      "it has a key that BLESS protects from eviction, which is not supported; BLESS SCAN lists "
+      "such keys, and BLESS CLEAR removes the mark");
+}
+
 // Returns false if the key is left out, because it is an empty collection or its type is skipped.
 Result<bool> RdbReader::ReadKey(uint8_t type, RdbEntry& entry) {
   if (TypeName(type).empty()) return RefuseByte(type);
   HF_TRY_STATUS(in_.GetString(entry.key));
-  if (type == static_cast<uint8_t>(RdbType::kArray)) {
+  if (type == (of_valkey_ ? memtable::kValkeyPathHash : static_cast<uint8_t>(RdbType::kArray))) {
     HF_TRY_STATUS(SkipValue(type, entry.key, {}));
     return false;
   }
@@ -261,7 +296,7 @@ Status RdbReader::ReadStream(uint8_t type, RdbEntry& entry) {
 // Reads the first item, which tells whether there is any.
 Result<bool> RdbReader::BeginCollection(uint8_t type, std::string_view key) {
   shown_key_ = key.substr(0, kShownBytes + 1);
-  collection_.emplace(type, in_, of_valkey_);
+  collection_.emplace(type, in_, of_valkey_, &hash_templates_);
   memtable::CollectionItem item;
   const auto more = collection_->Next(item);
   if (more) {
@@ -312,7 +347,7 @@ Result<bool> RdbReader::BeginModuleValue(RdbEntry& entry) {
   return true;
 }
 
-// `module_name` is empty for an array.
+// `module_name` is empty for an array and a path hash.
 Status RdbReader::SkipValue(uint8_t type, std::string_view key, std::string_view module_name) {
   const std::string of_module =
       module_name.empty() ? "" : fmt::format(" (module type {})", module_name);
@@ -323,7 +358,9 @@ Status RdbReader::SkipValue(uint8_t type, std::string_view key, std::string_view
         type, key, of_module + "; a server with 'skip-unsupported-types yes' leaves such keys out");
   }
   shown_key_ = key.substr(0, kShownBytes + 1);
-  Status skipped = module_name.empty() ? SkipSparseArray(in_) : memtable::SkipModuleFields(in_);
+  Status skipped = !module_name.empty() ? memtable::SkipModuleFields(in_)
+                   : of_valkey_         ? SkipPathHash(in_)
+                                        : SkipSparseArray(in_);
   if (!skipped) return std::unexpected(OfKey(std::move(skipped).error()));
   expiry_ms_ = memtable::kNoExpiry;
   if (++skipped_key_count_ <= kMostListedKeys) {

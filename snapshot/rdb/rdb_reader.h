@@ -1,5 +1,5 @@
-// Reads an RDB file (dump.rdb, a base of a log) of Redis's, versions 1 to 14, or of Valkey's,
-// version 80, key by key, with the libraries of functions between them:
+// Reads an RDB file (dump.rdb, a base of a log) of Redis's, versions 1 to 17, or of Valkey's,
+// versions 80 and 81, key by key, with the libraries of functions between them:
 //
 //   auto reader = HF_TRY(RdbReader::Open(*file, size));
 //   RdbEntry entry;
@@ -39,10 +39,11 @@
 
 namespace holdfast::snapshot {
 
-// The newest of which everything is known: Redis 8.8's.
-inline constexpr int kRdbVersionMax = 14;
+// The newest of which everything is known: Redis 8.12's.
+inline constexpr int kRdbVersionMax = 17;
 // Valkey 9; before that it wrote Redis's versions. Those between are neither's.
 inline constexpr int kValkeyRdbVersion = 80;
+inline constexpr int kValkeyRdbVersionMax = 81;  // Valkey 9.2
 
 // A log names at most so many of the keys that `skip-unsupported-types` has left out.
 inline constexpr size_t kMostListedKeys = 100;
@@ -71,7 +72,7 @@ class RdbReader {
   RdbReader(const RdbReader&) = delete;
   RdbReader& operator=(const RdbReader&) = delete;
 
-  // Makes Next leave out arrays and the values of unknown modules, instead of refusing them.
+  // Makes Next leave out arrays, path hashes and the values of unknown modules.
   void SkipUnsupportedTypes() { skips_unsupported_types_ = true; }
   // Replaces `entry` by the next key, or library. False: the end, with a checksum that is right or
   // was not written. After an error, or the end, not called again.
@@ -127,6 +128,7 @@ class RdbReader {
   std::unexpected<Error> RefuseValue(uint8_t type, std::string_view key,
                                      std::string_view remark = {});
   std::string_view TypeName(uint8_t type) const;
+  Status ReadNewerItem(uint8_t opcode);
   uint64_t position() const { return source_.OffsetOf(in_.rest()); }
 
   File& file_;
@@ -148,6 +150,7 @@ class RdbReader {
   UnixMs expiry_ms_ = memtable::kNoExpiry;
   uint32_t database_ = 0;
   bool ended_ = false;
+  memtable::HashTemplates hash_templates_;
   // The collection that is being given; null: none.
   std::optional<memtable::CollectionReader> collection_;
   std::optional<memtable::CollectionItem> first_item_;  // read already

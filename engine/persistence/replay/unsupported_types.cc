@@ -14,10 +14,11 @@
 namespace holdfast {
 namespace {
 
-// These write arrays, vector sets and the suggestion dictionaries of the search module.
+// These write arrays, path hashes, vector sets and the suggestion dictionaries of the search
+// module.
 constexpr std::string_view kWritesOfUnsupportedTypes[] = {
-    "ardel", "ardelrange", "arinsert", "armset",   "arring",    "arseek",
-    "arset", "vadd",       "vrem",     "vsetattr", "ft.sugadd", "ft.sugdel"};
+    "ardel",  "ardelrange", "arinsert", "armset", "arring", "arseek",   "arset",     "phdel",
+    "phmset", "phpathdel",  "phset",    "vadd",   "vrem",   "vsetattr", "ft.sugadd", "ft.sugdel"};
 // These begin the commands of time series, cuckoo filters and sketches.
 constexpr std::string_view kPrefixesOfUnsupportedTypes[] = {"ts.", "cf.", "cms.", "topk.",
                                                             "tdigest."};

@@ -179,6 +179,13 @@ TEST(DecodePayload, NamesTypesThatAreNotThere) {
   }
 }
 
+TEST(DecodePayload, OnlyRedis8MayOmitTheChecksum) {
+  for (const int version : {10, 12, 13, 17, 80}) {
+    const std::string payload = "\x00\x01v"s + static_cast<char>(version) + std::string(9, '\0');
+    EXPECT_EQ(DecodePayload(payload).has_value(), version == 13 || version == 17) << version;
+  }
+}
+
 // Of a collection the value is handed over as it is: with the footer, into which Redis reads too.
 TEST(DecodePayload, LeavesCollectionsToTheirDecoder) {
   const std::string payload = Footer("\x04\x03"s + "abc");

@@ -259,13 +259,53 @@ TEST(RdbCollection, IsWrittenAndReadAsByRedis) {
     CollectionForm form = given_form;
     form.items = items.size();
     const std::string payload = FromHex(hex);
-    EXPECT_EQ(EncodeCollectionPayload(form, Each(items)), payload) << what;
+    const bool is_disputed = items.front().name.size() == 16'378;
+    EXPECT_EQ(EncodeCollectionPayload(form, Each(items)) == payload, !is_disputed) << what;
     const auto value = DecodePayload(payload);
     ASSERT_TRUE(value.has_value()) << what << ": " << value.error().message;
     EXPECT_EQ(value->type, form.type) << what;
     const auto read = Decode(value->rdb_type, value->value);
     ASSERT_TRUE(read.has_value()) << what << ": " << read.error().message;
     EXPECT_EQ(*read, InOrderOf(form, items)) << what;
+  }
+}
+
+// Returns a list with one listpack, whose only element is followed by `back_length`.
+std::string ListWithBackLength(size_t length, std::string_view back_length) {
+  std::string run;
+  RdbEncoder encoder(run);
+  encoder.PutLittleEndian(12 + length + back_length.size(), 4);
+  run += FromHex("0100f0");
+  encoder.PutLittleEndian(length, 4);
+  run.append(length, 'x').append(back_length) += '\xff';
+  std::string body = FromHex("120102");
+  RdbEncoder(body).PutString(run, /*compress=*/false);
+  return body;
+}
+
+TEST(RdbCollection, ReadsBothFormsOfADisputedLength) {
+  for (const auto& [length, hex] : {std::pair<size_t, std::string_view>{16'378, "7fff"},
+                                    {16'378, "00ffff"},
+                                    {2'097'146, "7fffff"},
+                                    {2'097'146, "00ffffff"}}) {
+    EXPECT_EQ(MustDecode(ListWithBackLength(length, FromHex(hex))), Items{{Many(length)}}) << hex;
+    EXPECT_FALSE(Decode(ListWithBackLength(length - 1, FromHex(hex)))) << hex;
+    EXPECT_FALSE(Decode(ListWithBackLength(length + 1, FromHex(hex)))) << hex;
+  }
+  EXPECT_FALSE(Decode(ListWithBackLength(16'377, FromHex("00fffe"))));
+}
+
+TEST(RdbCollection, KeepsADisputedLengthOutOfListpacks) {
+  for (const size_t length : {size_t{16'378}, size_t{2'097'146}, size_t{268'435'450}}) {
+    EXPECT_TRUE(SuitsEveryListpack(length - 1) && SuitsEveryListpack(length + 1));
+    EXPECT_FALSE(SuitsEveryListpack(length));
+  }
+  for (const ValueType type : {ValueType::kList, ValueType::kHash, ValueType::kSortedSet}) {
+    const Items items = {{Many(16'378)}};
+    std::string body;
+    EncodeCollection(body, {.type = type, .items = 1}, Each(items), /*compress=*/false);
+    EXPECT_FALSE(body.contains(FromHex("f0fa3f0000")));
+    EXPECT_EQ(MustDecode(body), items);
   }
 }
 
@@ -363,11 +403,11 @@ TEST(RdbCollection, NamesTheCollectionOfATypeByte) {
   } known[] = {{ValueType::kList, {1, 10, 14, 18}},
                {ValueType::kSet, {2, 11, 20}},
                {ValueType::kSortedSet, {3, 5, 12, 17}},
-               {ValueType::kHash, {4, 9, 13, 16, 22, 23, 24, 25}}};
+               {ValueType::kHash, {4, 9, 13, 16, 22, 23, 24, 25, 29, 30, 31, 32}}};
   int collections = 0;
   for (int byte = 0; byte < 256; ++byte)
     collections += CollectionOfRdbType(static_cast<uint8_t>(byte)) ? 1 : 0;
-  EXPECT_EQ(collections, 19);
+  EXPECT_EQ(collections, 23);
   EXPECT_EQ(CollectionOfRdbType(22, true), ValueType::kHash);
   EXPECT_EQ(CollectionOfRdbType(23, true), std::nullopt) << "a number of Redis's alone";
   for (const auto& [type, rdb_types] : known) {

@@ -229,10 +229,10 @@ TEST(RdbReaderTest, ReadsValkeysVersions) {
   const auto valkey = [](std::string_view version) { return RdbText(version, "VALKEY"); };
   EXPECT_EQ(Read(valkey("080").String("k", "v").End()).entries, Entries{"0:k=v"});
   EXPECT_EQ(Read(valkey("081").String("k", "v").End()).entries, Entries{"0:k=v"});
-  const ReadOutcome newer = Read(valkey("081").Byte(200).End());
+  const ReadOutcome newer = Read(valkey("082").Byte(200).End());
   EXPECT_EQ(newer.error->code, ErrorCode::kUnsupported);
   EXPECT_TRUE(newer.Says(
-      "is an unknown type or opcode of Valkey's RDB version 81; versions up to 80 are supported"));
+      "is an unknown type or opcode of Valkey's RDB version 82; versions up to 81 are supported"));
   for (const char* bad : {"011", "079", "8x0", "-80"})
     EXPECT_EQ(Read(valkey(bad).End()).error->code, ErrorCode::kCorruption) << bad;
   EXPECT_EQ(Read(RdbText("0100", "VALKE").End()).error->code, ErrorCode::kCorruption);
@@ -283,13 +283,54 @@ TEST(RdbReaderTest, ReadsEveryVersion) {
     EXPECT_EQ(read.entries, Entries{"1:k=v"}) << version;
     EXPECT_EQ(read.has_checksum, checksummed) << version;
   }
-  EXPECT_EQ(Read(RdbText("0015").String("k", "v").End()).entries, Entries{"0:k=v"});
-  const ReadOutcome newer = Read(RdbText("0015").Byte(242).End());
+  EXPECT_EQ(Read(RdbText("0018").String("k", "v").End()).entries, Entries{"0:k=v"});
+  const ReadOutcome newer = Read(RdbText("0018").Byte(240).End());
   EXPECT_EQ(newer.error->code, ErrorCode::kUnsupported);
-  EXPECT_TRUE(newer.Says("byte 242 at offset 9 is an unknown type or opcode of RDB version 15"));
+  EXPECT_TRUE(newer.Says("byte 240 at offset 9 is an unknown type or opcode of RDB version 18"));
   for (const char* bad : {"0000", "00x1", "-001", "    "}) {
     EXPECT_EQ(Read(RdbText(bad).End()).error->code, ErrorCode::kCorruption) << bad;
   }
+}
+
+TEST(RdbReaderTest, ReadsHashesWithTemplates) {
+  const auto with_template = [] {
+    RdbText text("0015");
+    text.Byte(242).Length(7).Length(2).Text("a").Text("b");
+    return text;
+  };
+  const auto packed = [](std::initializer_list<std::string_view> elements) {
+    memtable::ListpackWriter writer;
+    for (const std::string_view element : elements) writer.Append(element);
+    return std::string(writer.End());
+  };
+  RdbText text = with_template();
+  text.Byte(30).Text("p").Text(packed({"7", "1", "x"}));
+  text.Byte(32).Text("q").Length(7).Text("2").Text("y");
+  text.Byte(29).Text("r").Length(0).Text(packed({"c", "5"})).Text(packed({"99", "3", "z"}));
+  text.Byte(31).Text("s").Length(1).Length(1).Text("d").Text("4");
+  EXPECT_EQ(Read(text.End()).entries, (Entries{"0:p=hash{a=1,b=x}", "0:q=hash{a=2,b=y}",
+                                               "0:r=hash{c=3,5=z}", "0:s=hash{d=4}"}));
+  for (const std::string& values :
+       {packed({}), packed({"8", "1", "2"}), packed({"7", "1"}), packed({"7", "1", "2", "3"})}) {
+    const ReadOutcome read = Read(with_template().Byte(30).Text("p").Text(values).End());
+    EXPECT_EQ(read.error.value_or(Error{ErrorCode::kIoError, ""}).code, ErrorCode::kCorruption);
+  }
+}
+
+TEST(RdbReaderTest, NamesTheNewestFeaturesThatItLacks) {
+  const std::pair<std::string, std::string_view> files[] = {
+      {RdbText("0017").Byte(33).Text("k").End(), "is a Roaring bitmap"},
+      {RdbText("0017").Byte(34).Text("k").End(), "is a set with expiring members"},
+      {RdbText("0017").Byte(35).Text("k").End(), "is a set with expiring members"},
+      {RdbText("0017").Byte(241).String("k", "v").End(), "BLESS"},
+      {RdbText("081", "VALKEY").Byte(23).Text("k").End(), "is a path hash"},
+      {RdbText("081", "VALKEY").Byte(242).End(), "forkless"}};
+  for (const auto& [file, feature] : files) {
+    const ReadOutcome read = Read(file);
+    EXPECT_TRUE(read.Says(feature)) << read.ErrorText();
+    EXPECT_EQ(read.error.value_or(Error{ErrorCode::kIoError, ""}).code, ErrorCode::kUnsupported);
+  }
+  EXPECT_TRUE(Read(RdbText("0014").Byte(33).Text("k").End()).Says("is not a valid type"));
 }
 
 TEST(RdbReaderTest, SkipsSlotsOfLaterVersions) {

@@ -632,7 +632,6 @@ Result<int> ReadUntilStable(const CheckOptions& options, const CheckTools& tools
 
 Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
                             const CheckTools& tools) {
-  HF_TRY_STATUS(RefuseForeignFile(fs, options.path));
   if (options.exports() && options.truncate_to_timestamp >= kLeastMillisecondTimestamp) {
     return MakeError(ErrorCode::kInvalidArgument,
                      "--truncate-to-timestamp takes seconds, but the time looks like milliseconds "

@@ -15,6 +15,8 @@
 #include "aof/check/manifest_rebuild.h"
 #include "aof/format/manifest.h"
 #include "aof/read/salvage_files.h"
+#include "aof/read/unknown_format.h"
+#include "engine/support/whole_file.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -38,7 +40,10 @@ Result<std::string> DamageOfManifest(FileSystem& fs, const std::string& path) {
   if (manifest) return std::string();
   const Error& error = manifest.error();
   if (error.code == ErrorCode::kNotFound) return path + " is missing";
-  if (error.code == ErrorCode::kCorruption) return error.message;
+  if (error.code == ErrorCode::kCorruption) {
+    HF_TRY_STATUS(RefuseWrappedFile(path, HF_TRY(ReadStartOfFile(fs, path, kFormatHeadBytes))));
+    return error.message;
+  }
   if (error.code == ErrorCode::kUnsupported && HF_TRY(HasDamagedVersion(fs, path)))
     return fmt::format("manifest {}: its version number is damaged", path);
   return std::unexpected(error);

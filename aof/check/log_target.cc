@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "aof/read/single_file.h"
+#include "aof/read/unknown_format.h"
 #include "aof/volume_quirks.h"
 #include "engine/support/file_name.h"
 #include "holdfast/number.h"
@@ -22,7 +23,7 @@ constexpr char kUsualFile[] = "appendonly.aof";
 
 Result<std::string> Head(FileSystem& fs, const std::string& path) {
   const auto file = HF_TRY(fs.Open(path, {}));
-  std::string head(2 * kMaxAnnotationBytes, '\0');
+  std::string head(std::max(2 * kMaxAnnotationBytes, kFormatHeadBytes), '\0');
   head.resize(HF_TRY(file->ReadAt(0, head)));
   return head;
 }
@@ -155,7 +156,9 @@ Result<std::optional<std::string>> ManifestOfDirectory(FileSystem& fs,
 Result<std::optional<LogTarget>> OfDumpIn(FileSystem& fs, const std::string& directory) {
   const std::string dump = JoinPath(directory, "dump.rdb");
   if (!HF_TRY(fs.Exists(dump)) || HF_TRY(fs.IsDirectory(dump))) return std::nullopt;
-  if (BeginsPreamble(HF_TRY(Head(fs, dump)))) return HF_TRY(OfFile(fs, dump));
+  const std::string head = HF_TRY(Head(fs, dump));
+  if (BeginsPreamble(head)) return HF_TRY(OfFile(fs, dump));
+  HF_TRY_STATUS(RefuseWrappedFile(dump, head));
   return MakeError(
       ErrorCode::kCorruption,
       fmt::format(
@@ -183,35 +186,7 @@ Result<LogTarget> OfDirectoryWithoutManifest(FileSystem& fs, const std::string& 
       fmt::format("{} contains no manifest, no appendonly.aof and no dump.rdb", directory));
 }
 
-bool IsForeignText(std::string_view head) {
-  const auto is_binary = [](char c) {
-    return static_cast<unsigned char>(c) < ' ' && c != '\t' && c != '\n' && c != '\r';
-  };
-  if (head.starts_with("REDIS") || head.starts_with("VALKEY") || head.contains("#HF") ||
-      head.contains("#TS:") || head.contains("\r\n$") || std::ranges::any_of(head, is_binary))
-    return false;
-  // A log may begin with comment lines, and may consist of nothing else.
-  while (head.starts_with('#')) head.remove_prefix(std::min(head.find('\n'), head.size() - 1) + 1);
-  return !head.empty() && !head.starts_with('*');
-}
-
 }  // namespace
-
-Status RefuseForeignFile(FileSystem& fs, const std::string& path) {
-  constexpr size_t kInspectedBytes = size_t{64} << 10;
-  const std::string name = FileNameOf(path);
-  if (name.contains(".aof") || name.contains(".rdb") || !HF_TRY(fs.Exists(path)) ||
-      HF_TRY(fs.IsDirectory(path)))
-    return {};
-  const auto file = HF_TRY(fs.Open(path, {}));
-  std::string head(kInspectedBytes, '\0');
-  head.resize(HF_TRY(file->ReadAt(0, head)));
-  if (LooksLikeManifest(path, head) || !IsForeignText(head)) return {};
-  return MakeError(ErrorCode::kInvalidArgument,
-                   fmt::format("{} is a text file, and not a log, a manifest or an RDB file; give "
-                               "the path of the data directory (the server's parameter 'dir')",
-                               path));
-}
 
 std::string AppendFilenameIn(const std::string& manifest_path) {
   const std::string name = FileNameOf(manifest_path);

@@ -27,10 +27,6 @@ Result<LogTarget> FindLog(FileSystem& fs, const std::string& path);
 // is none if `path` means a single file or a checkpoint.
 Result<std::optional<std::string>> FindManifest(FileSystem& fs, const std::string& path);
 
-// Returns kInvalidArgument if `path` is a text file of another kind, such as a configuration file.
-// A file that could be a damaged log, by its name or by its first bytes, is accepted.
-Status RefuseForeignFile(FileSystem& fs, const std::string& path);
-
 // Returns "a.aof" for "dir/a.aof.manifest", and an empty name if the path has another ending.
 std::string AppendFilenameIn(const std::string& manifest_path);
 

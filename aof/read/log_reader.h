@@ -67,6 +67,7 @@ struct LogSourceState {
   bool plain_commands = false;  // holds commands outside frames
   bool base_ended = false;      // a base whose end line was read
   bool closed = false;          // its last frame is a closing frame, which says all are synced
+  bool lacks_beginning = false;  // It is the only file, and damage has left no start of a log.
   uint64_t id = 0;              // if framed
   uint64_t size = 0;            // of the file
   uint64_t end = 0;  // behind its last whole group: what follows is zeros, or torn, or damaged
@@ -160,6 +161,7 @@ class LogReader {
   // The rule of the torn end: decides what a place that fails is, and stops.
   Result<Step> FrameFails(std::string reason);
   Result<Step> PlainFails(uint64_t bad_at, bool cut, std::string reason);
+  Status CheckFormatIsKnown();
   Result<bool> OnlyZerosFrom(uint64_t offset);
   Result<std::string> FindProofOfSync(uint64_t frame);
   Result<std::optional<uint64_t>> FindCoveringHeader(File& file, uint64_t from, uint64_t id,

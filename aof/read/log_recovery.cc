@@ -400,6 +400,12 @@ Result<LogEnd> CutTornEnd(FileSystem& fs, const LogReader& reader) {
 Status CheckCuttable(const LogReader& reader) {
   if (reader.verdict().kind != LogVerdict::Kind::kDamage) return {};
   const LogSourceState& state = reader.states()[reader.verdict().source];
+  if (state.lacks_beginning) {
+    HF_CHECK(reader.sources().size() == 1 && state.commands == 0);
+    return MakeError(ErrorCode::kInvalidArgument,
+                     "the file does not begin like a log, so a repair would leave nothing of it: "
+                     "restore a copy instead");
+  }
   if (state.preamble.empty() || state.end > 0) return {};
   return MakeError(ErrorCode::kInvalidArgument,
                    "a damaged RDB file cannot be repaired: restore a copy instead");

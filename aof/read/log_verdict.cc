@@ -12,6 +12,7 @@
 
 #include "aof/format/request_parser.h"
 #include "aof/read/log_reader.h"
+#include "aof/read/unknown_format.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -64,6 +65,8 @@ Result<LogReader::Step> LogReader::FrameFails(std::string reason) {
 // Redis's own log has no checksums and no proof of what was synced: at its end a group may be cut
 // anywhere. Not at its end, or followed by more commands, it is damage.
 Result<LogReader::Step> LogReader::PlainFails(uint64_t bad_at, bool cut, std::string reason) {
+  if (!state().framed && state().commands == 0 && state().preamble.empty())
+    HF_TRY_STATUS(CheckFormatIsKnown());
   const bool zeros = !cut && HF_TRY(CutBeforeZeros(bad_at));
   auto kind = LogVerdict::Kind::kDamage;
   if (HasListedSuccessor()) {
@@ -78,6 +81,22 @@ Result<LogReader::Step> LogReader::PlainFails(uint64_t bad_at, bool cut, std::st
   }
   Stop(kind, std::move(reason));
   return Step::kStopped;
+}
+
+// No command of the file could be read, so it may be intact and of another kind.
+Status LogReader::CheckFormatIsKnown() {
+  HF_CHECK(file_ != nullptr && !source().id);
+  const auto read = [this](uint64_t offset) -> Result<std::string> {
+    std::string bytes(kFormatHeadBytes, '\0');
+    bytes.resize(HF_TRY(file_->ReadAt(offset, bytes)));
+    return bytes;
+  };
+  const std::string head = HF_TRY(read(0));
+  HF_TRY_STATUS(RefuseWrappedFile(source().path, head));
+  if (BeginsLikeLog(HF_TRY(read(offset_)))) return {};
+  if (!HasPartsOfLog(head)) return std::unexpected(UnknownFormatError(source().path, head));
+  state().lacks_beginning = sources_.size() == 1;
+  return {};
 }
 
 Result<bool> LogReader::OnlyZerosFrom(uint64_t offset) {

@@ -9,6 +9,7 @@
 #include "aof/check/log_target.h"
 #include "aof/read/preamble.h"
 #include "aof/read/single_file.h"
+#include "aof/read/unknown_format.h"
 #include "engine/persistence/directory/checkpoint_map.h"
 
 namespace holdfast {
@@ -112,9 +113,11 @@ Result<InitialData> FindImport(FileSystem& files, const std::string& path,
 Result<std::optional<InitialData>> FindDump(FileSystem& files, const std::string& path,
                                             FailureCauses& failures) {
   if (!HF_TRY(aof::IsRegularFile(files, path))) return std::nullopt;
-  std::array<char, aof::kPreambleStartBytes> head;
+  std::array<char, aof::kFormatHeadBytes> buffer;
   const auto file = HF_TRY(files.Open(path, {}));
-  if (!aof::BeginsPreamble({head.data(), HF_TRY(file->ReadAt(0, head))})) {
+  const std::string_view head(buffer.data(), HF_TRY(file->ReadAt(0, buffer)));
+  if (!aof::BeginsPreamble(head)) {
+    HF_TRY_STATUS(aof::RefuseWrappedFile(path, head));
     return failures.Refuse(
         ErrorCode::kCorruption,
         fmt::format("{} is not an RDB file; to start without its data, move it away, or "

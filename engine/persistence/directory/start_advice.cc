@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "aof/format/manifest.h"
+#include "aof/read/unknown_format.h"
 #include "engine/support/no_memory.h"
 
 namespace holdfast {
@@ -93,7 +94,7 @@ std::string AdviceForUnsupported(FailureCause cause, const std::string& data) {
 
 std::string AdviceFor(const Error& error, const StoreParts& parts) {
   const FailureCause cause = parts.failures->Of(error);
-  if (cause == FailureCause::kAdvised) return {};
+  if (cause == FailureCause::kAdvised || aof::IsFormatRefusal(error)) return {};
   switch (error.code) {
     case ErrorCode::kCorruption:
       return AdviceForDamage(cause, PathToCheck(parts));

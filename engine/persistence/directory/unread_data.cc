@@ -16,6 +16,7 @@
 #include "aof/read/log_reader.h"
 #include "aof/read/preamble.h"
 #include "aof/read/single_file.h"
+#include "aof/read/unknown_format.h"
 #include "engine/config/config.h"
 #include "engine/config/storage_rules.h"
 #include "engine/core/core.h"
@@ -261,8 +262,8 @@ class DataSearch {
         !name.ends_with(".rdb") || name.ends_with(".base.rdb"))
       return false;
     const auto start =
-        ReadStartOfFile(files_, aof::JoinPath(directory_, name), aof::kPreambleStartBytes);
-    return start && aof::BeginsPreamble(*start);
+        ReadStartOfFile(files_, aof::JoinPath(directory_, name), aof::kFormatHeadBytes);
+    return start && (aof::BeginsPreamble(*start) || !aof::RefuseWrappedFile(name, *start));
   }
 
   bool IsOwnSource(const std::string& path) const {

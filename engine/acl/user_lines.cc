@@ -42,6 +42,7 @@ std::string_view WithoutComment(std::string_view line) {
 // Explains a first word that looks like "user" but is not.
 std::string FirstWordAdvice(std::string_view word) {
   if (word.starts_with("user\t")) return "; separate words with spaces, not tabs";
+  if (word == "role") return "; Valkey's roles are not supported, so give their rules to each user";
   const std::string_view slip = config::SlipInLine(word);
   return slip.empty() ? "" : fmt::format("; the line contains {}", slip);
 }

@@ -24,6 +24,8 @@ constexpr int kDeepestInclude = 16;
 // Files that include each other several times multiply the work, even within that depth.
 constexpr size_t kMostIncludes = 100'000;
 constexpr size_t kMostIncludedBytes = size_t{128} << 20;
+constexpr size_t kMostListedLines = 200;
+constexpr std::string_view kNameCharacters = "abcdefghijklmnopqrstuvwxyz0123456789-_.";
 constexpr std::string_view kMark = "\uFEFF";
 constexpr std::string_view kEndOfDos = "\x1A";  // the end of a file there
 constexpr char kCommandLine[] = "command line";
@@ -143,7 +145,7 @@ bool CameLater(std::string_view name) {
          std::ranges::any_of(kModulePrefixes, begins_name);
 }
 
-// Why a line that is no parameter was refused.
+// Why a line that is no parameter was refused. The result is empty if its name is unknown.
 std::string WhyNoDirective(std::string_view name, bool is_option) {
   static constexpr std::pair<std::string_view, std::string_view> kForms[] = {
       {"include", "PATH"},
@@ -157,6 +159,17 @@ std::string WhyNoDirective(std::string_view name, bool is_option) {
   }
   if (CameLater(name) || std::ranges::count(kDeprecated, name, &Deprecated::name) > 0)
     return "wrong number of arguments";
+  // Users would lack the permissions of their roles.
+  if (name == "role") return "Valkey's roles are not supported; give their rules to each user";
+  return {};
+}
+
+std::string WhyUnknown(std::string_view name, bool has_value, bool is_option) {
+  if (name.contains('.') && SuggestName(name).empty()) {
+    return has_value ? "Module config specified for a module that is not loaded"
+                     : "Module config specified without value";
+  }
+  const std::string_view dashes = is_option ? "--" : "";
   const std::string unknown = is_option ? "unknown option" : "unknown parameter";
   if (const std::string_view slip = SlipInLine(name); !slip.empty())
     return fmt::format("{}; the name contains {}", unknown, slip);
@@ -186,6 +199,8 @@ struct LoadState {
   std::map<std::string, KnownUser> users;
   size_t includes = 0;
   size_t included_bytes = 0;
+  std::optional<ConfError> error = {};
+  bool has_ended = false;  // No further line is read.
 };
 
 // Applies the lines of one text; `include` opens another Loader one level deeper.
@@ -194,20 +209,17 @@ class Loader {
   Loader(Config& config, FileSystem& files, LoadState& state, int depth)
       : config_(config), files_(files), state_(state), depth_(depth) {}
 
-  std::expected<void, ConfError> Load(std::string_view text, const std::string& source) {
+  // It goes on after an error, to find all unknown lines.
+  void Load(std::string_view text, const std::string& source) {
     source_ = source;
-    for (size_t at = 0; at < text.size();) {
+    for (size_t at = 0; at < text.size() && !state_.has_ended;) {
       const size_t end = std::min(text.find('\n', at), text.size());
-      const std::string_view line = TrimLine(text.substr(at, end - at));
+      line_ = TrimLine(text.substr(at, end - at));
       at = end + 1;
       ++number_;
-      const Outcome applied = ApplyLine(line);
-      if (inner_error_) return std::unexpected(*std::move(inner_error_));
-      if (!applied) {
-        return std::unexpected(ConfError{source, number_, ShownLine(line), applied.error()});
-      }
+      if (const Outcome applied = ApplyLine(line_); !applied && !state_.error)
+        state_.error = ConfError{source, number_, ShownLine(line_), applied.error()};
     }
-    return {};
   }
 
  private:
@@ -255,7 +267,11 @@ class Loader {
   Outcome ApplyDirective(const Words& words) {
     const std::string& name = words[0];
     const Words rest(words.begin() + 1, words.end());
-    if (name == "include" && rest.size() == 1) return Include(rest[0]);
+    if (name == "include" && rest.size() == 1) {
+      Outcome included = Include(rest[0]);
+      state_.has_ended |= !included;
+      return included;
+    }
     if (name == "rename-command" && rest.size() == 2) {
       config_.directives().renamed_commands.push_back({rest[0], rest[1]});
       return {};
@@ -272,11 +288,26 @@ class Loader {
       config_.directives().without_effect.push_back(name);
       return {};
     }
-    if (name.contains('.') && SuggestName(name).empty()) {
-      if (rest.empty()) return std::unexpected("Module config specified without value");
-      return std::unexpected("Module config specified for a module that is not loaded");
+    if (std::string why = WhyNoDirective(name, is_option()); !why.empty())
+      return std::unexpected(std::move(why));
+    NoteUnknown(name, !rest.empty());
+    return {};
+  }
+
+  // A word by itself may be the password of the line before, so it is not shown.
+  void NoteUnknown(const std::string& name, bool has_value) {
+    const std::string why = WhyUnknown(name, has_value, is_option());
+    if (!state_.error) {
+      state_.error = ConfError{std::string(source_), number_, ShownLine(line_), why, true};
+      return;
     }
-    return std::unexpected(WhyNoDirective(name, is_option()));
+    std::vector<std::string>& listed = state_.error->later_unknown;
+    state_.has_ended = listed.size() == kMostListedLines;
+    const std::string_view bare =
+        std::string_view(name).substr(0, name.find_first_not_of(kNameCharacters));
+    const std::string shown = has_value ? fmt::format("'{}': ", bare) : "";
+    listed.push_back(state_.has_ended ? "There are more."
+                                      : fmt::format("{}:{}: {}{}", source_, number_, shown, why));
   }
 
   Outcome AddUser(const Words& user) {
@@ -318,11 +349,8 @@ class Loader {
         return std::unexpected(fmt::format("more than {} files or {} MiB are included",
                                            kMostIncludes, kMostIncludedBytes >> 20));
       }
-      Loader inner(config_, files_, state_, depth_ + 1);
-      if (auto loaded = inner.Load(*text, path); !loaded) {
-        inner_error_ = std::move(loaded).error();
-        return std::unexpected(inner_error_->reason);
-      }
+      Loader(config_, files_, state_, depth_ + 1).Load(*text, path);
+      if (state_.has_ended) break;
     }
     return {};
   }
@@ -332,8 +360,8 @@ class Loader {
   LoadState& state_;
   int depth_;
   std::string_view source_;
-  size_t number_ = 0;                     // of the current line
-  std::optional<ConfError> inner_error_;  // of an included file, which says where better
+  std::string_view line_;
+  size_t number_ = 0;  // of the current line
 };
 
 std::expected<void, ConfError> LoadWith(LoadOptions options, Config& config, FileSystem& files,
@@ -342,7 +370,9 @@ std::expected<void, ConfError> LoadWith(LoadOptions options, Config& config, Fil
   const std::vector<Words>& users = config.directives().users;
   for (size_t i = 0; i < users.size(); ++i)
     state.users.try_emplace(users[i].front(), LoadState::KnownUser{i, options.replaces_users});
-  return Loader(config, files, state, 0).Load(text, source);
+  Loader(config, files, state, 0).Load(text, source);
+  if (state.error) return std::unexpected(*std::move(state.error));
+  return {};
 }
 
 std::string NoText(std::string_view source) {
@@ -457,18 +487,23 @@ std::string ConfError::Line() const {
 }
 
 std::string ConfError::Block(std::string_view product) const {
+  std::string others = later_unknown.empty() ? "" : "These later lines are unknown too:\n";
+  for (const std::string& unknown : later_unknown) others += fmt::format("  {}\n", unknown);
   if (source == kCommandLine) {
     return fmt::format(
-        "{} cannot use the option '{}{}': {}\nRun it with --help to see the common parameters.\n",
-        product, text.starts_with('-') ? "" : "--", text, reason);
+        "{} cannot use the option '{}{}': {}\n{}Run it with --help to see the common parameters.\n",
+        product, text.starts_with('-') ? "" : "--", text, reason, others);
   }
   std::string block = fmt::format("\n*** FATAL CONFIG FILE ERROR ({}) ***\n", product);
-  if (!source.empty()) {
-    block += fmt::format("Reading the configuration file, at line {}\n>>> '{}'\n", line, text);
-    block += fmt::format("{}:{}: {}\n", source, line, reason);
-    return block;
+  if (source.empty()) return block + reason + "\n";
+  block += fmt::format("Reading the configuration file, at line {}\n>>> '{}'\n", line, text);
+  block += fmt::format("{}:{}: {}\n{}", source, line, reason, others);
+  if (is_unknown || !later_unknown.empty()) {
+    block +=
+        "To go on, correct each unknown name. If it is a parameter of a newer Redis or Valkey that "
+        "you do not rely on, put # before its line.\n";
   }
-  return block + reason + "\n";
+  return block;
 }
 
 Status CheckConfSize(const std::string& path, uint64_t bytes) {

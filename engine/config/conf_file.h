@@ -36,6 +36,9 @@ struct ConfError {
   size_t line = 0;     // from 1; for the command line, the number of the option
   std::string text;    // the line
   std::string reason;
+  bool is_unknown = false;  // The line names a parameter that does not exist.
+  // These describe the later lines that name such a parameter.
+  std::vector<std::string> later_unknown = {};
 
   // "redis.conf:12: 'port abc': argument couldn't be parsed into an integer"
   std::string Line() const;
@@ -45,10 +48,10 @@ struct ConfError {
 };
 
 // Applies the conf file, then standard input, then the options; later lines win. `stdin_text` is
-// used if line.read_stdin. Relative paths are the process's; the first line that is wrong stops it.
-// So does one that asks for modules, which this version lacks. Users and renamed commands are kept
-// in Config::directives. A user of standard input or of the options replaces an earlier one of the
-// same name, which CONFIG REWRITE may have written to the file.
+// used if line.read_stdin. Relative paths are the process's; the error is about the first line that
+// is wrong, and lists the later lines of that text and its included files that are unknown. Users
+// and renamed commands are kept in Config::directives. A user of standard input or of the options
+// replaces an earlier one of the same name, which CONFIG REWRITE may have written to the file.
 std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& files,
                                                  const CommandLine& line,
                                                  std::string_view stdin_text);

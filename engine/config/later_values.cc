@@ -19,8 +19,12 @@ struct LaterValue {
 
 // Among the options of a shutdown, "default" adds nothing to the others.
 constexpr LaterValue kLaterValues[] = {
+    {"cluster-replica-no-failover", "if-empty", "no"},
     {"maxmemory-policy", "allkeys-lrm", "allkeys-lru"},
     {"maxmemory-policy", "volatile-lrm", "volatile-lru"},
+    {"rdbcompression", "lz4", "yes"},
+    {"rdbcompression", "lzf", "yes"},
+    {"rdbcompression", "zstd", "yes"},
     {"repl-diskless-load", "flush-before-load", "disabled"},
     {"repl-diskless-load", "flushdb", "disabled"},
     {"shutdown-on-sigint", "failover", "default"},
@@ -29,8 +33,9 @@ constexpr LaterValue kLaterValues[] = {
     {"shutdown-on-sigterm", "safe", "default"},
 };
 
-// These stand for overwritten keys, changes of type, arrays, and the four channels for hash fields.
-constexpr std::string_view kLaterEventClasses = "ocaSTIV";
+// These stand for overwritten keys, changes of type, arrays, Roaring bitmaps, path hashes, and the
+// four channels for hash fields.
+constexpr std::string_view kLaterEventClasses = "ocabpSTIV";
 
 constexpr int64_t kMostIoThreadsOfValkey = 256;
 

@@ -17,15 +17,23 @@ inline constexpr std::string_view kAbsentCommands[] = {
     "arset", "clusterscan", "commandlog", "himport", "hotkeys", "trimslots", "vadd", "vcard",
     "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vrem",
     "vsetattr", "vsim",
+    // Of Redis 8.12 and Valkey 9.2.
+    "bitrangeintarray", "bless", "blmovem", "bzmove", "lmovem", "phdel", "phget", "phgetall",
+    "phmget", "phmset", "phpathcount", "phpathdel", "phpathexists", "phpathscan", "phprefixes",
+    "phscan", "phset", "saddex", "sdiffcard", "sexpire", "sexpireat", "sexpiretime", "spersist",
+    "spexpire", "spexpireat", "spexpiretime", "spttl", "sttl", "sunioncard", "zmove", "zmovemember",
     // Only some nodes of a cluster have this one, and they share their users with the others.
     "sentinel"};
 
-// These are subcommands of Valkey 9 whose commands this store has.
-inline constexpr std::string_view kAbsentSubcommands[] = {"client|import-source"};
+// These are subcommands of Redis 8 and Valkey 9 whose commands this store has.
+inline constexpr std::string_view kAbsentSubcommands[] = {
+    "acl|delrole",  "acl|digest",     "acl|getrole",          "acl|roles",   "acl|setrole",
+    "backup|abort", "backup|cleanup", "backup|help",          "backup|list", "backup|seal",
+    "backup|start", "backup|status",  "client|import-source", "config|info"};
 
 // These ACL categories have only commands that this store lacks.
 inline constexpr std::string_view kAbsentCategories[] = {
-    "array", "cms", "cuckoo", "search", "tdigest", "timeseries", "topk"};
+    "array", "cms", "cuckoo", "pathhash", "search", "tdigest", "timeseries", "topk"};
 
 inline bool IsAbsentCategory(std::string_view name) {
   return std::ranges::any_of(

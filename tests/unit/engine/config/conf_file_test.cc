@@ -262,6 +262,33 @@ TEST_F(ConfFile, Include) {
   EXPECT_THAT(Load("include /etc/loop.conf"), HasSubstr("nested too deep"));
 }
 
+TEST_F(ConfFile, OneErrorListsAllUnknownLines) {
+  disk_.SetContents("/more.conf", "timeout 1\nsecond-new yes\n");
+  const auto loaded = LoadText(
+      config_, disk_,
+      "first-new 1\nport x\ninclude /more.conf\nrequirepas secret\nsecret\nvendor.size 1\n", "a");
+  ASSERT_FALSE(loaded);
+  EXPECT_EQ(loaded.error().Line(), "a:1: 'first-new 1': unknown parameter");
+  EXPECT_THAT(
+      loaded.error().later_unknown,
+      ElementsAre("/more.conf:2: 'second-new': unknown parameter",
+                  "a:4: 'requirepas': unknown parameter; did you mean 'requirepass'?",
+                  "a:5: unknown parameter",
+                  "a:6: 'vendor.size': Module config specified for a module that is not loaded"));
+  EXPECT_THAT(loaded.error().Block("Holdfast"), HasSubstr("'second-new'"));
+  EXPECT_THAT(loaded.error().Block("Holdfast"), HasSubstr("put # before its line"));
+}
+
+TEST_F(ConfFile, LinesOfRedis812AndValkey92AreAccepted) {
+  EXPECT_EQ(Load("off-cpu-tracking yes\nrepl-compression no\nrepl-throttling-enabled no\n"
+                 "io-threads-client-types normal master\nrdbcompression no\nrdbcompression zstd\n"
+                 "cluster-replica-no-failover if-empty\nnotify-keyspace-events Kbpg\n"),
+            "OK");
+  EXPECT_EQ(Get("rdbcompression"), "yes");
+  EXPECT_EQ(Get("notify-keyspace-events"), "gK");
+  EXPECT_THAT(Load("role reader +@read"), HasSubstr("roles are not supported"));
+}
+
 TEST_F(ConfFile, IncludesThatMultiplyAreRefused) {
   for (int level = 0; level < 12; ++level) {
     std::string text;

@@ -24,6 +24,7 @@
 #include "engine/execution/execution.h"
 #include "engine/store.h"
 #include "engine/support/mutex.h"
+#include "engine/support/open_files.h"
 #include "holdfast/cluster.h"
 #include "holdfast/logger.h"
 
@@ -86,6 +87,7 @@ class EmbeddedStore {
  public:
   Status Start(const Options& options) {
     HF_TRY_STATUS(parts_.Prepare(options));
+    HF_TRY_STATUS(CheckOpenFileLimit());
     store_ = HF_TRY(Store::Open(parts_.parts()));
     if (Logger* logger = parts_.parts().logger) {
       config::ReportLossesAtStart(store_->config(),
@@ -113,6 +115,15 @@ class EmbeddedStore {
   Store& store() { return *store_; }
 
  private:
+  Status CheckOpenFileLimit() {
+    const uint64_t limit = OpenFileLimit();
+    if (!config::KeepsTier(*parts_.parts().config) || limit > FilesOfStore(limit, true)) return {};
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("the process may open only {} files, which is too few for a store "
+                                 "with a cold tier; raise the limit with 'ulimit -n 1024'",
+                                 limit));
+  }
+
   void StopClientsAtExit() {
     parts_.SilenceLogger();
     StopListeners();

@@ -1,7 +1,6 @@
 #include "server/embed/embedded_server.h"
 
 #include <fmt/core.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <asio/error.hpp>
@@ -10,14 +9,12 @@
 #include "engine/commands/replication.h"
 #include "engine/config/config.h"
 #include "engine/store.h"
+#include "engine/support/open_files.h"
 #include "holdfast/check.h"
 #include "server/net/server.h"
 
 namespace holdfast::server {
 namespace {
-
-// No client gets one of the last descriptors, because the log and the cold tier may need them.
-constexpr uint64_t kReservedFiles = 32;
 
 // Asio's error categories are static objects. Because they are constructed before the program's
 // globals, they outlive those and the exit handler (engine/embed/exit_registration.h).
@@ -26,11 +23,6 @@ constexpr uint64_t kReservedFiles = 32;
   static_cast<void>(asio::error::get_netdb_category());
   static_cast<void>(asio::error::get_addrinfo_category());
   static_cast<void>(asio::error::get_misc_category());
-}
-
-uint64_t OpenFileLimit() {
-  rlimit limit{};
-  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
 
 Status CheckOptions(const ListenOptions& options, const config::Config& config) {
@@ -55,7 +47,7 @@ Status CheckOptions(const ListenOptions& options, const config::Config& config) 
 // The kernel hands out the lowest free number, so all descriptors below `fd` are in use.
 bool IsReservedFile(int fd) {
   const uint64_t limit = OpenFileLimit();
-  return static_cast<uint64_t>(fd) + std::min(kReservedFiles, limit / 8) >= limit;
+  return static_cast<uint64_t>(fd) + TemporaryFilesOfTier(limit) >= limit;
 }
 
 Result<std::shared_ptr<EmbeddedServer>> EmbeddedServer::Start(Db& db, const ListenOptions& options,
@@ -132,7 +124,7 @@ Status EmbeddedServer::OverrideSettings(const ListenOptions& options) {
 void EmbeddedServer::ReportFileLimit() {
   const auto clients = static_cast<uint64_t>(store_.config().Integer("maxclients"));
   const uint64_t limit = OpenFileLimit();
-  if (limit >= clients + kReservedFiles) return;
+  if (limit >= clients + FilesOfStore(limit, /*keeps_tier=*/true)) return;
   Write(LogLevel::kWarning,
         fmt::format("maxclients is {}, but the process may open only {} files, so fewer clients "
                     "can connect; raise 'ulimit -n' or lower maxclients",

@@ -8,31 +8,22 @@
 
 #include "engine/config/memory_rules.h"
 #include "engine/config/storage_rules.h"
+#include "engine/support/open_files.h"
 #include "engine/support/thread_count.h"
 
 namespace holdfast::server {
 namespace {
 
-// Standard streams, listening sockets, log, manifest and lock files, a snapshot's for a moment.
-constexpr uint64_t kOwnFiles = 32;
 constexpr uint64_t kFilesOfIoThread = 4;  // epoll sets, timer, wake-ups
-// The cold tier keeps its tables open, one for each 32 MB: so many must be possible where the limit
-// allows it, and so many should be.
-constexpr uint64_t kLeastTierFiles = 256;
+// The cold tier keeps its tables open, one for each 32 MB, so this many should be possible.
 constexpr uint64_t kMostTierFiles = 16384;
-constexpr uint64_t kTierShare = 8;  // a small limit is not the tier's alone
+constexpr uint64_t kPartOfThreads = 8;  // The threads take at most this part of a small limit.
 constexpr uint64_t kSpareFiles = 32;
-constexpr uint64_t kUnknownLimit = 1024;  // as redis-server assumes
-
-uint64_t FileLimit() {
-  rlimit limit{};
-  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : kUnknownLimit;
-}
 
 // As far towards `wanted` as the system allows; returns the limit then.
 uint64_t RaiseFileLimit(uint64_t wanted) {
   rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return kUnknownLimit;
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return OpenFileLimit();
   if (limit.rlim_cur >= wanted) return limit.rlim_cur;
   const rlimit all{.rlim_cur = wanted, .rlim_max = std::max<rlim_t>(limit.rlim_max, wanted)};
   if (::setrlimit(RLIMIT_NOFILE, &all) == 0) return wanted;
@@ -44,12 +35,12 @@ uint64_t RaiseFileLimit(uint64_t wanted) {
 // What the process may raise its limit to.
 uint64_t HighestFileLimit() {
   rlimit limit{};
-  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : kUnknownLimit;
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : OpenFileLimit();
 }
 
 uint64_t FilesWithoutClients(const config::Config& config) {
-  return kOwnFiles + kFilesOfIoThread * IoThreadCount(config) +
-         (config::KeepsTier(config) ? kLeastTierFiles : 0);
+  return kFilesOfIoThread * IoThreadCount(config) +
+         FilesOfStore(/*limit=*/UINT64_MAX, config::KeepsTier(config));
 }
 
 // A follower of version 0.3.0 opens a socket to the leader for each of its forwarding clients. The
@@ -70,22 +61,20 @@ size_t IoThreadCount(const config::Config& config) {
   const int64_t wanted = config.Integer("io-threads");
   if (wanted > 0) return static_cast<size_t>(wanted);
   constexpr uint64_t kMost = 128;  // as the parameter has it
-  // The threads must not take more of a small limit on open files than the tier does.
-  const uint64_t of_files = HighestFileLimit() / kTierShare / kFilesOfIoThread;
+  const uint64_t of_files = HighestFileLimit() / kPartOfThreads / kFilesOfIoThread;
   return std::clamp<uint64_t>(std::min(ThreadCount(config::MaxmemoryBytes(config)), of_files), 1,
                               kMost);
 }
 
 uint64_t FilesForClients(uint64_t limit, size_t io_threads, bool keeps_tier) {
-  const uint64_t tier = keeps_tier ? std::min(kLeastTierFiles, limit / kTierShare) : 0;
-  const uint64_t others = kOwnFiles + kFilesOfIoThread * io_threads + tier;
+  const uint64_t others = FilesOfStore(limit, keeps_tier) + kFilesOfIoThread * io_threads;
   return limit > others ? limit - others : 0;
 }
 
 Result<std::string> FitClientsToFiles(config::Config& config) {
   const auto wanted = static_cast<uint64_t>(config.Integer("maxclients"));
   const uint64_t needed = wanted + FilesWithoutClients(config);
-  const uint64_t best = needed + (config::KeepsTier(config) ? kMostTierFiles - kLeastTierFiles : 0);
+  const uint64_t best = needed + (config::KeepsTier(config) ? kMostTierFiles : 0);
   // A large tier needs more than that. The soft limit protects only programs that use select.
   RaiseFileLimit(HighestFileLimit());
   const uint64_t limit = RaiseFileLimit(best + FilesForTwins(config));
@@ -119,8 +108,8 @@ Status CheckClientsFit(const config::Config& config) {
 }
 
 bool IsSpareFile(int fd) {
-  const uint64_t limit = FileLimit();
-  return static_cast<uint64_t>(fd) + std::min(kSpareFiles, limit / kTierShare) >= limit;
+  const uint64_t limit = OpenFileLimit();
+  return static_cast<uint64_t>(fd) + std::min(kSpareFiles, limit / 8) >= limit;
 }
 
 }  // namespace holdfast::server

@@ -12,6 +12,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/support/open_files.h"
 #include "holdfast/check.h"
 #include "snapshot/compaction/compaction_backlog.h"
 #include "snapshot/compaction/free_space_check.h"
@@ -52,7 +53,6 @@ constexpr size_t kReadingAheadBytes = size_t{2} << 20;
 constexpr size_t kCompactionAheadBytes = size_t{64} << 10;
 // Each table that is being written has such a buffer, which fits into the processor's cache.
 constexpr size_t kTableWriteBufferBytes = size_t{128} << 10;
-constexpr int kReadingOpenFiles = 128;
 constexpr uint64_t kReadingMemoryBytes = uint64_t{64} << 20;
 
 rocksdb::Options MakeOptions(const LiveTierOptions& options,
@@ -380,7 +380,8 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   table->filter_policy.reset();
   database->options.create_if_missing = false;
   database->options.create_missing_column_families = false;
-  const OpenFileShares shares = OpenFileShares::For(kReadingOpenFiles, 0, 0);
+  const OpenFileShares shares =
+      OpenFileShares::For(static_cast<int>(TablesOfCheckpointReader(OpenFileLimit())), 0, 0);
   database->options.max_open_files = shares.rocks;
   HF_TRY_STATUS(database->codec->ReadDictionaries(*database->options.env, directory));
   database->read.fill_cache = false;

@@ -8,6 +8,7 @@ nothing more; no number of clients takes the files that log and cold tier need.
 Passes redis-server as well, but for the cases that say so.
 """
 
+import contextlib
 import os
 import shutil
 import socket
@@ -298,7 +299,7 @@ def case_half_closed(binary, _):
 
 def case_file_limit(binary, _):
     """maxclients fits the limit of open files, and clients never take the last ones."""
-    for files, least in ((256, 150), (700, 500)):
+    for files, least in ((256, 10), (700, 300)):
         wrapper = ["prlimit", "--nofile=%d:%d" % (files, files)]
         with ServerProcess(binary, wrapper=wrapper) as server, server.connect() as client:
             most = int(shown(client, "maxclients"))
@@ -321,6 +322,26 @@ def case_file_limit(binary, _):
             client.must("SAVE")
             for other in others:
                 other.close()
+
+
+def case_files_of_the_store(binary, folder):
+    """With a low limit and all clients connected, a store with many tables still works."""
+    wrapper, values = ["prlimit", "--nofile=256:256"], {}
+    with ServerProcess(binary, ["--enable-debug-command", "yes"], wrapper=wrapper) as server, \
+            contextlib.ExitStack() as clients:
+        client = clients.enter_context(server.connect())
+        for batch in range(70):
+            new = {"%d:%d" % (batch, size): os.urandom(size) for size in (100, 30_000, 300_000)}
+            client.must("MSET", *(word for pair in new.items() for word in pair))
+            client.must("DEBUG", "SPILL")
+            client.must("SAVE")
+            values |= new
+        for _ in range(int(shown(client, "maxclients")) - 1):
+            clients.enter_context(server.connect()).must("PING")
+        expect("the cold keys can be read", client.must("MGET", *values) == list(values.values()))
+        client.must("BACKUP", "TO", os.path.join(folder, "backup"))
+    status, output = starts(binary, ["--port", free_port()], ["prlimit", "--nofile=128:128"])
+    expect("a lower limit stops the start: " + output, status == 1 and "'ulimit -n'" in output)
 
 
 def case_soft_file_limit(binary, _):
@@ -497,7 +518,7 @@ def case_reset(binary, _):
 CASES = [case_bind, case_refused, case_refused_evicts_nothing, case_unix_socket,
          case_unix_socket_of_others, case_bad_starts, case_gone_clients, case_heard_by_nobody,
          case_stalled_log, case_half_closed, case_reset, case_silent_listener, case_monitor_ends,
-         case_file_limit, case_soft_file_limit, case_slow_readers,
+         case_file_limit, case_files_of_the_store, case_soft_file_limit, case_slow_readers,
          case_long_queue, case_idle_memory, case_live_limits, case_oom_score, case_password,
          case_web_page, case_without_protection]
 

@@ -1,7 +1,6 @@
 #include "engine/persistence/directory/data_directory.h"
 
 #include <fmt/core.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <cstring>
@@ -29,6 +28,7 @@
 #include "engine/persistence/directory/unread_data.h"
 #include "engine/persistence/disk/disk_usage.h"
 #include "engine/persistence/disk/workspace.h"
+#include "engine/support/open_files.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
@@ -99,17 +99,21 @@ Status RefuseUnfinishedRestore(FileSystem& files, const config::Config& config) 
 // quarter. It always gets a few, because a program without clients may give its store a server's
 // configuration.
 int MaxOpenTables(const config::Config& config) {
-  constexpr rlim_t kMinimum = 20;
-  constexpr rlim_t kMaximum = rlim_t{1} << 20;
-  constexpr rlim_t kEnoughForOthers = 1024;
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return -1;
+  constexpr uint64_t kMaximum = uint64_t{1} << 20;
+  constexpr uint64_t kEnoughForOthers = 1024;
+  constexpr uint64_t kMostOfIoThreads = 512;
+  const uint64_t limit = OpenFileLimit();
   const bool serves = config.Integer("port") != 0 || config.Integer("tls-port") != 0 ||
                       !config.Text("unixsocket").empty();
-  const rlim_t clients = serves ? static_cast<rlim_t>(config.Integer("maxclients")) : 0;
-  const rlim_t left = limit.rlim_cur - std::min(limit.rlim_cur, clients);
-  const rlim_t for_others = serves ? std::clamp(kEnoughForOthers, left / 4, left / 2) : left / 2;
-  return static_cast<int>(std::clamp(left - for_others, kMinimum, kMaximum));
+  const uint64_t clients = serves ? static_cast<uint64_t>(config.Integer("maxclients")) : 0;
+  const uint64_t left = limit - std::min(limit, clients);
+  const uint64_t needed_by_others = FilesOfStore(limit, /*keeps_tier=*/false) +
+                                    TemporaryFilesOfTier(limit) +
+                                    std::min(limit / 8, kMostOfIoThreads);
+  const uint64_t for_others = std::max(
+      needed_by_others, serves ? std::clamp(kEnoughForOthers, left / 4, left / 2) : left / 2);
+  return static_cast<int>(
+      std::clamp(left - std::min(left, for_others), LeastTablesOfTier(limit), kMaximum));
 }
 
 // RocksDB would begin a large compaction before the DiskLimit has measured anything. A cache

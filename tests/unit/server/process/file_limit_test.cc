@@ -10,14 +10,14 @@ namespace {
 
 constexpr size_t kThreads = 2;
 
-TEST(FileLimit, ASmallLimitTakesFromTheTierBeforeItLeavesNoClient) {
-  EXPECT_EQ(FilesForClients(16, kThreads, true), 0u);
-  EXPECT_EQ(FilesForClients(256, kThreads, true), 184u);
-  EXPECT_EQ(FilesForClients(1024, kThreads, true), 856u);
+TEST(FileLimit, TheStoreGetsItsFilesBeforeTheClients) {
+  EXPECT_EQ(FilesForClients(200, kThreads, true), 0u);
+  EXPECT_EQ(FilesForClients(256, kThreads, true), 40u);
+  EXPECT_EQ(FilesForClients(1024, kThreads, true), 632u);
   EXPECT_EQ(FilesForClients(1024, kThreads, false), 984u);
   // From here on the tier's share is whole.
-  EXPECT_EQ(FilesForClients(2048, kThreads, true), 2048u - 256 - 40);
-  EXPECT_EQ(FilesForClients(10296, kThreads, true), 10000u);
+  EXPECT_EQ(FilesForClients(2048, kThreads, true), 2048u - 520);
+  EXPECT_EQ(FilesForClients(10520, kThreads, true), 10000u);
   EXPECT_LT(FilesForClients(256, 16, true), FilesForClients(256, kThreads, true));
 }
 

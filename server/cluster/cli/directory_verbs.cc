@@ -95,11 +95,12 @@ Result<NodeIdentity> AskSeedOnce(const ClusterCommand& command, const StoreParts
 Result<NodeIdentity> AskSeedPatiently(const ClusterCommand& command, const StoreParts& parts) {
   constexpr std::chrono::milliseconds kJoinRetryPause(200);
   const auto deadline = std::chrono::steady_clock::now() + command.wait;
-  while (true) {
+  for (WaitNotice notice;;) {
     Result<NodeIdentity> identity = AskSeedOnce(command, parts);
     if (identity || identity.error().code != ErrorCode::kUnavailable ||
         std::chrono::steady_clock::now() >= deadline)
       return identity;
+    notice.Note(identity.error().message);
     std::this_thread::sleep_for(kJoinRetryPause);
   }
 }

@@ -291,9 +291,12 @@ Status ImportRedis(const ImportJob& job) {
 
 // A group that is down adopts the map when it returns.
 Status AwaitOpenGroups(RemoteGroups& groups) {
-  while (HF_TRY(groups.AskRoot({"settled"}, RemoteGroups::kLeaderPatience)) != "yes")
+  for (WaitNotice notice;;) {
+    const std::string progress = HF_TRY(groups.AskRoot({"settled"}, RemoteGroups::kLeaderPatience));
+    if (progress == "yes") return {};
+    notice.Note(progress);
     std::this_thread::sleep_for(kImportPollPause);
-  return {};
+  }
 }
 
 Status FinishImport(RemoteGroups& groups, bool accepts_loss) {

@@ -106,7 +106,10 @@ Result<uint64_t> FetchPartOnce(LeaderChannel& channel, const BackupFolder& folde
                                const std::string& id) {
   constexpr std::chrono::milliseconds kSnapshotPollPause{20};
   const std::string_view open[] = {"backup-open", id};
-  while (HF_TRY(channel.Ask(open)) != "done") std::this_thread::sleep_for(kSnapshotPollPause);
+  for (WaitNotice notice; HF_TRY(channel.Ask(open)) != "done";) {
+    notice.Note(fmt::format("the group '{}' is taking its snapshot", channel.group()));
+    std::this_thread::sleep_for(kSnapshotPollPause);
+  }
   return folder.AddPart(channel.group(), [&](std::string_view name, uint64_t offset) {
     const std::string digits = std::to_string(offset);
     const std::string_view read[] = {"backup-read", id, name, digits};

@@ -28,6 +28,14 @@ std::string ForTerminal(std::string_view text) {
   return shown;
 }
 
+void WaitNotice::Note(std::string_view reason) {
+  constexpr std::chrono::seconds kNoticeInterval(30);
+  const auto now = std::chrono::steady_clock::now();
+  if (now < due_) return;
+  due_ = now + kNoticeInterval;
+  PrintLines("Waiting: " + std::string(reason));
+}
+
 void PrintLines(std::string_view text) {
   if (text.empty()) return;
   fmt::print("{}{}", ForTerminal(text), text.ends_with('\n') ? "" : "\n");

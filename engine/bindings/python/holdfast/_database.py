@@ -105,8 +105,8 @@ class Database:
         if self.handle is None:
             failure = take_error(error, f"open {self.name}")
             if cluster is None and is_locked(failure):
-                raise StoreError(f"{failure}; to use one directory in several processes, open it "
-                                 "with shared=True in all of them")
+                raise StoreError(f"{failure}; to use one directory in several processes of one "
+                                 "machine, open it with shared=True in all of them")
             raise failure
         self._lock_file: tuple[int, int] | None = _lock_file_identity(directory)
         self._protection = _protect_from_cleaner(directory)

@@ -18,15 +18,18 @@ from harness.server_process import ServerProcess
 PACKAGING = HERE.parents[1] / "tools" / "packaging"
 SYSTEM_LIBRARIES = {"libc.so.6", "libm.so.6", "libdl.so.2", "librt.so.1", "libpthread.so.0",
                     "libstdc++.so.6", "libgcc_s.so.1"}
+# The programs have their own copies of these, but the library must use the system's.
+SHARED_WITH_HOST = {"libssl.so.3", "libcrypto.so.3", "libz.so.1"}
 
 
 def check_libraries(top):
     for file in (*top.glob("bin/*"), top / "lib" / "libholdfast.so"):
         outside = {name for name, path in re.findall(r"(\S+) => (.+)", run("ldd", file))
                    if not path.startswith(str(top))}
-        expect(f"{file.name} loads {outside} from the system", outside <= SYSTEM_LIBRARIES)
+        wanted = SHARED_WITH_HOST if file.suffix == ".so" else set()
+        expect(f"{file.name} loads {outside} from the system", outside - SYSTEM_LIBRARIES == wanted)
     listed = (top / "share/doc/holdfast/licenses/LIBRARIES").read_text("utf-8")
-    for library in (top / "lib" / "holdfast").iterdir():
+    for library in top.glob("lib/holdfast*/*"):
         expect(f"{library.name} has no licence", library.name + " is from" in listed)
 
 

@@ -67,7 +67,6 @@ struct LogSourceState {
   bool plain_commands = false;  // holds commands outside frames
   bool base_ended = false;      // a base whose end line was read
   bool closed = false;          // its last frame is a closing frame, which says all are synced
-  bool lacks_beginning = false;  // It is the only file, and damage has left no start of a log.
   uint64_t id = 0;              // if framed
   uint64_t size = 0;            // of the file
   uint64_t end = 0;  // behind its last whole group: what follows is zeros, or torn, or damaged
@@ -75,6 +74,8 @@ struct LogSourceState {
   uint64_t groups = 0;
   uint64_t commands = 0;
   std::string preamble;  // what it is; empty: the file has none
+  // It is the only file, and damage has left no start of a log.
+  bool lacks_beginning = false;
 };
 
 struct LogVerdict {

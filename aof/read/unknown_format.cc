@@ -94,8 +94,9 @@ bool HasPartsOfLog(std::string_view head) {
   if (aux.starts_with("redis-ver") || aux.starts_with("valkey-ver")) return true;
   if (head.starts_with("#TS:") || head.find_first_not_of('\0') == std::string_view::npos)
     return true;
-  return head.contains("#HF:i=") ||
-         (head.contains("\r\n*") && head.find("\r\n$") != head.rfind("\r\n$"));
+  if (head.contains("#HF:i=")) return true;
+  const bool has_arguments = head.find("\r\n$") != head.rfind("\r\n$");
+  return has_arguments && (head.contains("\r\n*") || std::ranges::none_of(head, IsControlByte));
 }
 
 Error UnknownFormatError(const std::string& path, std::string_view head) {

@@ -365,7 +365,7 @@ TEST(LogReaderTest, PlainLogsWithDamageInTheMiddleAreRefused) {
   EXPECT_EQ(log.verdict.kind, Kind::kDamage);
   EXPECT_EQ(log.verdict.offset, kSetA.size());
   EXPECT_EQ(ReadOne(kSetA + long_length).verdict.kind, Kind::kTorn);
-  EXPECT_EQ(ReadOne("$3\r\n").verdict.kind, Kind::kDamage);
+  EXPECT_EQ(ReadOne(kSetA.substr(4)).verdict.kind, Kind::kDamage);
   SimulatedFileSystem disk;
   disk.SetContents("1", kSetA + "*1\r\n");
   disk.SetContents("2", kSetB);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "aof/read/preamble.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -94,7 +95,7 @@ bool HasPartsOfLog(std::string_view head) {
   if (aux.starts_with("redis-ver") || aux.starts_with("valkey-ver")) return true;
   if (head.starts_with("#TS:") || head.find_first_not_of('\0') == std::string_view::npos)
     return true;
-  if (head.contains("#HF:i=")) return true;
+  if (BeginsPreamble(head) || head.contains("#HF:i=")) return true;
   const bool has_arguments = head.find("\r\n$") != head.rfind("\r\n$");
   return has_arguments && (head.contains("\r\n*") || std::ranges::none_of(head, IsControlByte));
 }

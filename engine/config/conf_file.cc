@@ -236,6 +236,7 @@ class Loader {
     if (words->empty()) return {};
     words->front() = InLowerCase(std::move(words->front()));
     if (const auto row = FindRow(words->front())) {
+      if (state_.error) return {};
       const Outcome applied = ApplyParameter(kRows[row->index], *words);
       if (applied) return {};
       return std::unexpected(applied.error() +
@@ -487,23 +488,25 @@ std::string ConfError::Line() const {
 }
 
 std::string ConfError::Block(std::string_view product) const {
-  std::string others = later_unknown.empty() ? "" : "These later lines are unknown too:\n";
+  std::string others =
+      later_unknown.empty() ? "" : "Besides the first wrong line, these are unknown:\n";
   for (const std::string& unknown : later_unknown) others += fmt::format("  {}\n", unknown);
   if (source == kCommandLine) {
     return fmt::format(
         "{} cannot use the option '{}{}': {}\n{}Run it with --help to see the common parameters.\n",
         product, text.starts_with('-') ? "" : "--", text, reason, others);
   }
-  std::string block = fmt::format("\n*** FATAL CONFIG FILE ERROR ({}) ***\n", product);
-  if (source.empty()) return block + reason + "\n";
-  block += fmt::format("Reading the configuration file, at line {}\n>>> '{}'\n", line, text);
-  block += fmt::format("{}:{}: {}\n{}", source, line, reason, others);
+  // Scripts expect the lines of Redis at the end, so the list and the advice come first.
+  std::string block = others;
   if (is_unknown || !later_unknown.empty()) {
     block +=
         "To go on, correct each unknown name. If it is a parameter of a newer Redis or Valkey that "
         "you do not rely on, put # before its line.\n";
   }
-  return block;
+  block += fmt::format("\n*** FATAL CONFIG FILE ERROR ({}) ***\n", product);
+  if (source.empty()) return block + reason + "\n";
+  block += fmt::format("Reading the configuration file, at line {}\n>>> '{}'\n", line, text);
+  return block + fmt::format("{}:{}: {}\n", source, line, reason);
 }
 
 Status CheckConfSize(const std::string& path, uint64_t bytes) {

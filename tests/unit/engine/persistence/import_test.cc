@@ -189,7 +189,7 @@ TEST(Import, RefusesWhatItCannotHold) {
       {"*3\r\n$4\r\nEVAL\r\n$8\r\nreturn 1\r\n$1\r\n0\r\n", "holds 'EVAL' (database 0), which"},
       {"", "import /old/dump.rdb: it contains no data"},
       {"*1\r\n$4\r\nPI", "torn end"},
-      {"what is this?", "expected the start of a command"},
+      {"what is this?", "it is a text file of another kind"},
   };
   for (const auto& [dump, says] : cases) {
     sim::SimulatedFileSystem disk;

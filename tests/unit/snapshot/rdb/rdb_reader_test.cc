@@ -259,7 +259,7 @@ TEST(RdbReaderTest, ReadsValkeysVersions) {
   EXPECT_EQ(Read(valkey("080").Value("h", "\x16" + negative).End()).error->code,
             ErrorCode::kCorruption);
   const ReadOutcome hash = Read(valkey("080").Byte(24).Text("h").Bytes("\x01").End());
-  EXPECT_TRUE(hash.Says("the key 'h' of database 0 is a hash (field TTLs), ")) << hash.ErrorText();
+  EXPECT_TRUE(hash.Says("byte 24 at offset 9 is not a valid type")) << hash.ErrorText();
   EXPECT_EQ(Read(valkey("080").Byte(243).Text("job").End()).error->code, ErrorCode::kUnsupported);
   EXPECT_EQ(Read(RdbText().Byte(243).Text("job").End()).error->code, ErrorCode::kCorruption);
 }

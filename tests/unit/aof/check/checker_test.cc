@@ -519,7 +519,7 @@ TEST(CheckerTest, ExportsOnePlainFile) {
   EXPECT_EQ(run.replayed, "|0:SET a 1|0:SET a 1;3:set b 2|0:set b 2|0:SET a 1");
   EXPECT_EQ(disk.Contents("/out.aof"), "");  // It has the replay's result, and none of the log.
   EXPECT_EQ(Check(disk, {"--export", "/out.aof", "/db"}).code, kCheckFailed);  // never overwrites
-  disk.SetContents("/d.aof", "*1\r\nx");
+  disk.SetContents("/d.aof", "*1\r\nxx\r\n");
   const CheckRun damaged = Check(disk, {"--export", "/out2.aof", "/d.aof"});
   EXPECT_EQ(damaged.code, kCheckDamaged);
   EXPECT_EQ(disk.Contents("/out2.aof"), std::nullopt);

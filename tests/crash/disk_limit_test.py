@@ -242,6 +242,26 @@ def case_compact(binary, folder):
         expect("the rest is kept", client.must("DBSIZE") == 20_002)
 
 
+def case_the_log_is_turned_off_during_a_snapshot(binary, folder):
+    """That cancels the snapshot, which is then repeated for the command that waits for it."""
+    with ServerProcess(binary, [], folder=folder) as server:
+        with server.connect(timeout_s=PATIENCE_S) as client, server.connect() as other:
+            def is_cancelled(command):
+                client.must("CONFIG", "SET", "appendonly", "yes")
+                save(client)
+                client.pipeline([new_string(n) for n in range(2000)])
+                earlier = server.output(MEGABYTE).count("saving cancelled")
+                client.send(command)
+                other.command("INFO")
+                other.must("CONFIG", "SET", "appendonly", "no")
+                reply = client.read_reply()
+                expect("%r is answered %r" % (command, reply),
+                       reply == b"+OK\r\n" or b"in progress" in reply)
+                return server.output(MEGABYTE).count("saving cancelled") > earlier
+            for command in b"COMPACT\r\n", b"SAVE\r\n":
+                eventually("a snapshot is cancelled", lambda: is_cancelled(command), PATIENCE_S)
+
+
 def main():
     return run_suite(__doc__, cases_in(globals()))
 

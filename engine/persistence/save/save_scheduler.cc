@@ -260,7 +260,12 @@ void SaveScheduler::RunSave(SaveOptions options) {
   current_save_ = nullptr;
   save.reset();  // This closes its files, so that they do not count as used disk space below.
   RecordOutcome(outcome, std::move(baseline), summary);
-  if (outcome == RewriteOutcome::kFlushed || outcome == RewriteOutcome::kDamaged) {
+  // Turning the log off cancels a snapshot, but a request for that snapshot still stands.
+  const bool is_still_wanted = outcome == RewriteOutcome::kCancelled && directory_.has_tier() &&
+                               origin > SaveOrigin::kLogTurnedOn;
+  if (is_still_wanted || outcome == RewriteOutcome::kFlushed ||
+      outcome == RewriteOutcome::kDamaged) {
+    save_requested_ = true;
     requested_by_ = std::max(requested_by_, origin);
     keeps_all_values_ |= keeps_all_values;
   }
@@ -296,7 +301,6 @@ void SaveScheduler::RecordOutcome(const Result<RewriteOutcome>& outcome,
     case RewriteOutcome::kFlushed:
     case RewriteOutcome::kDamaged:
       policy_.RecordAbort();
-      save_requested_ = true;
       if (Stopping()) phase_ = Phase::kStopRequested;  // The final save is repeated too.
       core_.Report(LogLevel::kNotice,
                    fmt::format("{} starts again: {}", runner_.Name(),
@@ -348,7 +352,7 @@ Result<std::string> SaveScheduler::StartSave(bool schedule, SaveOrigin origin) {
   return RequestBackgroundSave(schedule, origin);
 }
 
-// If FLUSHALL makes the save start again, this waits for the new attempt too.
+// If the save has to start again, this waits for the new attempt too.
 Status SaveScheduler::Save(SaveOrigin origin) {
   const MutexLock lock(mutex_);
   HF_TRY(RequestBackgroundSave(false, origin));

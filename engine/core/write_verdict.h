@@ -77,6 +77,8 @@ class WriteVerdict {
   // command was admitted, so that one of each kind can run after each measurement. Commands that
   // add data count with the larger of their logged and their dirtied bytes since AdmitUpTo.
   void ChargeDirtied(uint64_t bytes, bool adds_data);
+  // Counts what a command has logged beyond the bytes with which it was admitted.
+  void ChargeLogged(uint64_t bytes) { admitted_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
   uint64_t admitted_bytes() const { return admitted_bytes_.load(std::memory_order_relaxed); }
   uint64_t deletion_burst_used() const {
     return deletion_burst_used_.load(std::memory_order_relaxed);

@@ -111,7 +111,8 @@ bool MustWaitForDisk(ThreadState& thread, Session& session, const PreparedComman
   const int64_t now_ms = thread.batch.monotonic_ms();
   const int64_t since_ms = session.disk_wait_since_ms.value_or(now_ms);
   WriteVerdict& verdict = thread.core.write_verdict();
-  const bool waits = !verdict.TryAdmit(BytesToLog(session, command), adds_data, now_ms - since_ms);
+  thread.admitted_log_bytes = BytesToLog(session, command);
+  const bool waits = !verdict.TryAdmit(thread.admitted_log_bytes, adds_data, now_ms - since_ms);
   if (waits) session.disk_wait_since_ms = since_ms;
   // The command may add to a new value. Shorter waits do not count, as a busy cache has many.
   if (waits && now_ms - since_ms >= eviction::MissHistory::kBuildMs / 2)

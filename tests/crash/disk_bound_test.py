@@ -116,6 +116,15 @@ def case_a_large_hash(load):
     load.send([("HDEL", "large", field) for field in load.shuffled(fields)[::8]], b":1\r\n")
 
 
+def case_scripts_that_rewrite_hot_documents(load):
+    """Each call has short arguments, and logs a whole document that is dirty already."""
+    load.start()
+    load.send([("SET", key, load.value()) for key in KEYS])
+    load.send([("SET", number, load.random.randbytes(200_000)) for number in range(10)])
+    script = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))"
+    load.send([("EVAL", script, 1, number % 10) for number in range(2000)], b"+OK\r\n")
+
+
 def case_a_cache_of_copies(load):
     load.start(*CACHE)
     load.send([("SET", "source", load.random.randbytes(6 * VALUE_BYTES))])

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "engine/execution/stages/blocked_clients.h"
 #include "engine/execution/state/thread_state.h"
@@ -37,6 +38,8 @@ class Committer {
   void CommitFor(commands::Session& session, keyspace::KeyAccess& access,
                  keyspace::LockedShards& locks) {
     const bool writes = !thread_.log.group().Empty();
+    if (writes && thread_.core.write_verdict().CountsBytes()) [[unlikely]]
+      ChargeLoggedEffects();
     const aof::LogPosition position = Commit(access, locks, session.log_position);
     session.log_position = std::max(session.log_position, position);
     if (writes) session.written_position = position;
@@ -55,6 +58,13 @@ class Committer {
   }
 
  private:
+  // A script or SPOP can log far more than the arguments with which it was admitted.
+  void ChargeLoggedEffects() {
+    const uint64_t logged = thread_.log.group().encoded_bytes();
+    const uint64_t counted = std::exchange(thread_.admitted_log_bytes, 0);
+    if (logged > counted) thread_.core.write_verdict().ChargeLogged(logged - counted);
+  }
+
   ThreadState& thread_;
   BlockedClients blocked_;
 };

@@ -45,6 +45,8 @@ class GroupBuffer final : public keyspace::ChangeLog {
   bool for_replicas() const { return for_replicas_; }
 
   bool Empty() const { return count_ == 0 && before_.empty(); }
+  // This leaves out a lone request and the arguments that are logged by reference.
+  size_t encoded_bytes() const { return before_.size() + body_.size(); }
   // Appends everything to the log, under the locks of all keys concerned; returns the position
   // behind it. Not to be called when Empty.
   aof::LogPosition AppendTo(aof::LogFront& log, aof::LogSlot& slot);

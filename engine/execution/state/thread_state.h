@@ -50,6 +50,7 @@ struct ThreadState {
   KeyLoader loader{execution, batch, script};
   KeyLocker locker{keyspace, loader};
   keyspace::ExpiredKeys expired_keys{};
+  uint64_t admitted_log_bytes = 0;  // The disk limit has counted the last command with so many.
 };
 
 }  // namespace holdfast

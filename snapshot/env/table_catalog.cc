@@ -34,6 +34,7 @@ TableContents ContentsOfTable(size_t family, const rocksdb::TableProperties& pro
   const uint64_t filter_bytes = has_filters ? properties.filter_size : 0;
   const bool shrinks = has_filters ? filter_bytes != 0 : !paged && properties.num_data_blocks > 1;
   return {.entries = properties.num_entries,
+          .deletions = properties.num_deletions,
           .filterable_entries = has_filters ? properties.num_entries : 0,
           .raw_bytes = raw_bytes - std::min(raw_bytes, kSequenceBytes * properties.num_entries),
           .index_bytes = properties.index_size,
@@ -53,6 +54,7 @@ void AddToSum(TableCatalog::Sum& sum, const TableCatalog::Table& table) {
 
 void TableContents::Add(const TableContents& other) {
   entries += other.entries;
+  deletions += other.deletions;
   filterable_entries += other.filterable_entries;
   raw_bytes += other.raw_bytes;
   index_bytes += other.index_bytes;
@@ -65,6 +67,7 @@ void TableContents::Subtract(const TableContents& other) {
   HF_CHECK(other.entries <= entries && other.resident_bytes <= resident_bytes);
   HF_CHECK(other.index_bytes <= index_bytes && other.paged_tables <= paged_tables);
   entries -= other.entries;
+  deletions -= other.deletions;
   filterable_entries -= other.filterable_entries;
   raw_bytes -= other.raw_bytes;
   index_bytes -= other.index_bytes;

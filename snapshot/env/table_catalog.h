@@ -34,6 +34,7 @@ namespace holdfast::snapshot {
 // These sums describe one table or several. They are 0 for the tables of pieces.
 struct TableContents {
   uint64_t entries = 0;
+  uint64_t deletions = 0;           // They are among the entries.
   uint64_t filterable_entries = 0;  // Their column family has filters.
   uint64_t raw_bytes = 0;           // The keys and values have this size outside of a table.
   uint64_t index_bytes = 0;

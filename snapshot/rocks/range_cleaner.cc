@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <ranges>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -37,8 +38,21 @@ Result<uint64_t> RoomForJob(const RangeCleaner::Hooks& hooks, uint64_t bytes) {
   return hooks.room ? hooks.room(bytes) : UINT64_MAX;
 }
 
-int BottomUnlessMerged(const KeyRange& range) {
-  return range.BytesDownTo(kBottomLevel - 1) > 0 ? kBottomLevel : 0;
+// A compaction that began during an ingestion has kept its deletions and the rows that they
+// replace, even in the bottom level.
+std::function<int(const KeyRange&)> BottomUnlessMerged(const TierDatabase& database,
+                                                       size_t family) {
+  std::set<uint64_t> with_deletions;
+  const auto tables = database.catalog->Of(static_cast<Family>(family));
+  for (const TableCatalog::Table& table : tables->tables) {
+    if (table.contents.deletions > 0) with_deletions.insert(table.number);
+  }
+  return [with_deletions](const KeyRange& range) {
+    const auto is_unmerged = [&](const KeyRange::Table& table) {
+      return table.level < kBottomLevel || with_deletions.contains(table.file->file_number);
+    };
+    return std::ranges::any_of(range.tables, is_unmerged) ? kBottomLevel : 0;
+  };
 }
 
 // A merge of all tables above the bottom level writes at most so much. After FLUSHALL, that is far
@@ -151,10 +165,9 @@ Status RangeCleaner::ServeRequest(const Hooks& hooks) {
     const uint64_t dead_bytes = database_.full_compaction->dead_bytes(*family);
     HF_TRY_STATUS(DrainAll(*family, database_.db->GetLatestSequenceNumber(), hooks));
     // The request may be for a better compression, which merged rows need too.
-    const auto level_of = [is_rows = *family == kRows](const KeyRange& range) {
-      return is_rows ? kBottomLevel : BottomUnlessMerged(range);
-    };
-    request_ = Request{.walk = {.family = *family, .level_of = level_of}, .dead_bytes = dead_bytes};
+    Walk walk{.family = *family, .level_of = BottomUnlessMerged(database_, *family)};
+    if (*family == kRows) walk.level_of = [](const KeyRange&) { return kBottomLevel; };
+    request_ = Request{.walk = std::move(walk), .dead_bytes = dead_bytes};
   }
   if (HF_TRY(MergeNext(request_->walk, hooks))) return {};
   database_.full_compaction->NoteMerged(request_->walk.family, request_->dead_bytes);
@@ -176,7 +189,7 @@ Status RangeCleaner::MergeAll(const Pass&, const Hooks& hooks, bool tolerates_de
     dead_bytes[family] = database_.full_compaction->dead_bytes(family);
   for (size_t family = 0; family < kFamilies; ++family) {
     HF_TRY_STATUS(DrainAll(family, last_sequence, hooks));
-    for (Walk walk{.family = family, .level_of = BottomUnlessMerged};
+    for (Walk walk{.family = family, .level_of = BottomUnlessMerged(database_, family)};
          HF_TRY(MergeNext(walk, hooks));)
       HF_TRY_STATUS(KeepUp(hooks));
     database_.full_compaction->NoteMerged(family, dead_bytes[family]);
@@ -211,7 +224,7 @@ Result<uint64_t> RangeCleaner::MergeRows(RowPosition from, std::optional<RowPosi
   HF_CHECK(!end || from <= *end);
   const uint64_t before = bytes_below_level_zero();
   Walk walk{.family = kRows,
-            .level_of = BottomUnlessMerged,
+            .level_of = BottomUnlessMerged(database_, kRows),
             .from = ColdKeyBound(from.space, from.order)};
   if (end) walk.end = ColdKeyBound(end->space, end->order);
   while (HF_TRY(MergeNext(walk, hooks))) continue;

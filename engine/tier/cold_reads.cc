@@ -498,7 +498,7 @@ void ColdReads::ReadLong(const LongRequest& request, std::vector<snapshot::ColdH
   if (!next.empty() && !parts_.rows->StartReading({&request.header, 1})) {
     uint64_t bytes = 0;
     std::erase_if(next, [&bytes](const snapshot::ColdHeader& header) {
-      return header.payload_bytes > snapshot::kMostSeparateBytes ||
+      return header.payload_bytes > snapshot::kLargeStringBytes ||
              (bytes += header.payload_bytes) > kBriefBytes;
     });
     parts_.rows->StartReading(next);

@@ -142,7 +142,10 @@ Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path
   HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, path));
   // The tier may gain its first such table, or lose its last one, while the tables are linked.
   const bool had_separate_strings = tier.HasSeparateStrings();
+  const bool had_large_strings = tier.HasLargeStrings();
   HF_TRY_STATUS(tier.Checkpoint(path));
+  if (had_large_strings || tier.HasLargeStrings())
+    HF_TRY_STATUS(PutTextFile(files, path, kLargeStringsFile, kLargeStringsFeature));
   if (!had_separate_strings && !tier.HasSeparateStrings()) return {};
   return PutTextFile(files, path, kStringsFile, kSeparateStringsFeature);
 }

@@ -86,7 +86,7 @@ std::optional<std::vector<std::string_view>> TakeUnknownFeatures(ByteParser& par
     if (!std::ranges::binary_search(kCheckpointFeatures, name) && name != kLostKeysFeature &&
         name != kSharedSettingsFeature && name != kSlotMapFeature &&
         name != kSeparateStringsFeature && name != kJsonIndexFeature &&
-        name != kJsonHashKeysFeature && !IsTypeFeature(name))
+        name != kJsonHashKeysFeature && name != kLargeStringsFeature && !IsTypeFeature(name))
       unknown.push_back(name);
     previous = name;
   }
@@ -180,6 +180,7 @@ std::string FormatCheckpoint(const CheckpointMetadata& metadata) {
   if (HasSharedSettings(metadata)) features.insert(kSharedSettingsFeature);
   if (ListsTextFile(metadata, kMapFile)) features.insert(kSlotMapFeature);
   if (ListsTextFile(metadata, kStringsFile)) features.insert(kSeparateStringsFeature);
+  if (ListsTextFile(metadata, kLargeStringsFile)) features.insert(kLargeStringsFeature);
   if (ListsTextFile(metadata, kJsonIndexFile)) features.insert(kJsonIndexFeature);
   if (ListsTextFile(metadata, kJsonHashKeysFile)) features.insert(kJsonHashKeysFeature);
   for (const std::string_view feature : TypeFeaturesOf(metadata)) features.insert(feature);

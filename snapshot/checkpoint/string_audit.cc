@@ -27,7 +27,7 @@ uint64_t HashOfChunk(uint64_t value_id, uint64_t number, uint64_t bytes) {
 bool StringAudit::Expect(const ColdHeader& header) {
   const uint64_t id = header.value_id;
   if (id == 0 || IsChunkOwner(id) || header.paged || !IsPlainBytes(header.type) ||
-      header.payload_bytes == 0 || header.payload_bytes > kMostSeparateBytes)
+      header.payload_bytes == 0)
     return false;
   PieceTables& tables = database_.piece_family->tables();
   const uint64_t chunks = ChunksOf(header.payload_bytes);

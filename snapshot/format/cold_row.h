@@ -30,9 +30,9 @@ inline constexpr uint8_t kPagedRowVersion = 3;
 inline constexpr uint8_t kSeparateRunRowVersion = 4;
 inline constexpr size_t kInlineBytes = size_t{64} << 10;
 inline constexpr size_t kChunkBytes = size_t{64} << 10;
-// Stored on disk: never lower. A piece table is rewritten as a whole, so longer strings lie in the
-// column family `chunks`, whose tables are cut to size.
-inline constexpr size_t kMostSeparateBytes = size_t{1} << 20;
+// Stored on disk: never change. A string above this size is large. Versions up to 0.6.0 have stored
+// those in the column family `chunks`, and cannot read them in a piece table.
+inline constexpr size_t kLargeStringBytes = size_t{1} << 20;
 constexpr uint64_t ChunksOf(uint64_t bytes) { return (bytes + kChunkBytes - 1) / kChunkBytes; }
 // Of a row, what is not payload: four bytes, two numbers of 8, two of up to 10, and what it says of
 // pieces.

@@ -5,6 +5,7 @@
 
 #include "holdfast/check.h"
 #include "snapshot/format/byte_coding.h"
+#include "snapshot/format/cold_row.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -110,6 +111,8 @@ bool PieceMarks::Index(uint64_t last, uint64_t most_pieces) {
     last_listed_id_ = group.value_id;
     highest_value_id_ = std::max(highest_value_id_, ValueIdOf(group.value_id));
     pieces_ += group.pieces;
+    if (IsChunkOwner(group.value_id) && group.pieces > ChunksOf(kLargeStringBytes))
+      lists_large_string_ = true;
     parsed = EndOf(group);
   }
   index_.shrink_to_fit();

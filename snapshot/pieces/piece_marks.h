@@ -41,6 +41,11 @@ class PieceMarks {
   // Returns true if the table has pieces with this id, whether or not they are marked.
   bool Lists(uint64_t value_id) const { return From(value_id).value_id == value_id; }
   bool ListsChunks() const { return IsChunkOwner(last_listed_id_); }
+  bool ListsLargeString() const { return lists_large_string_; }
+  // Such a table is either alive or dead, so it is never rewritten.
+  bool ListsOnlyOneString() const {
+    return IsChunkOwner(index_.front().value_id) && index_.front().pieces == pieces_;
+  }
   // Appends the pieces of a value that are not marked, in the order of their numbers.
   void AppendLive(uint64_t value_id, std::vector<ListedPiece>& pieces) const;
   // Appends the numbers of all pieces that are not marked, in no particular order.
@@ -92,6 +97,7 @@ class PieceMarks {
   uint64_t pieces_ = 0;
   uint64_t piece_bytes_ = 0;
   uint64_t page_bytes_ = 0;
+  bool lists_large_string_ = false;
   std::vector<std::atomic<uint64_t>> marks_;
   std::atomic<uint64_t> dead_pieces_{0};
   std::atomic<uint64_t> dead_bytes_{0};

@@ -239,6 +239,12 @@ void PieceTables::MarkString(uint64_t value_id) {
 
 bool PieceTables::HasStrings() const { return Sum().string_bytes > 0; }
 
+bool PieceTables::HasLargeStrings() const {
+  const auto tables = All();
+  return std::ranges::any_of(*tables,
+                             [](const Table& table) { return table->marks().ListsLargeString(); });
+}
+
 uint64_t PieceTables::NextValue(uint64_t from) const {
   uint64_t lowest = kChunkOwnerBit;
   const auto tables = All();
@@ -318,7 +324,8 @@ PieceTables::Totals PieceTables::Sum() const {
     totals.unsettled_bytes += table->UnsettledBytes();
     totals.tolerated_bytes += table->ToleratedBytes();
     if (table->marks().ListsChunks()) totals.string_bytes += table->bytes();
-    totals.largest_bytes = std::max(totals.largest_bytes, table->bytes());
+    if (!table->marks().ListsOnlyOneString())
+      totals.largest_bytes = std::max(totals.largest_bytes, table->bytes());
     totals.memory_bytes += table->MemoryBytes();
   }
   HF_CHECK(totals.live_bytes <= totals.bytes);

@@ -33,8 +33,8 @@ class PieceTables {
     uint64_t unsettled_bytes = 0;
     uint64_t tolerated_bytes = 0;  // These were dead when their tables were settled.
     uint64_t string_bytes = 0;     // The tables that have separate strings take so much.
-    uint64_t largest_bytes = 0;
-    uint64_t memory_bytes = 0;  // This leaves out the offsets.
+    uint64_t largest_bytes = 0;    // This is the largest table that may have to be rewritten.
+    uint64_t memory_bytes = 0;     // This leaves out the offsets.
   };
 
   PieceTables(std::shared_ptr<rocksdb::FileSystem> disk, size_t most_open_files);
@@ -72,6 +72,7 @@ class PieceTables {
   std::vector<ListedPiece> ChunksOfString(uint64_t value_id) const;
   void MarkString(uint64_t value_id);
   bool HasStrings() const;
+  bool HasLargeStrings() const;
 
   // Returns the lowest id from `from` on that has a page or a node without a mark, or 0.
   uint64_t NextValue(uint64_t from) const;

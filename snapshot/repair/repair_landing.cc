@@ -13,7 +13,7 @@
 namespace holdfast::snapshot {
 
 Status RepairLanding::Put(const ColdKey& key, const ColdRow& row, UnixMs first_field_expiry_ms) {
-  HF_CHECK(row.payload.size() <= kInlineBytes);  // A longer one would get chunks of its own.
+  HF_CHECK(row.payload.size() <= kInlineBytes);
   return Add({.place = RowStore(database_).PlaceOf(key).value_or(EncodeColdKey(key)),
               .name = std::string(key.name),
               .payload = std::string(row.payload),

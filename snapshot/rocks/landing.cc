@@ -90,7 +90,7 @@ void Landing::PutPiece(uint64_t value_id, uint64_t number, std::string_view byte
 }
 
 uint64_t Landing::PutString(std::string_view string) {
-  HF_CHECK(string.size() <= kMostSeparateBytes);
+  HF_CHECK(!string.empty());
   const uint64_t chunks = ChunksOf(string.size());
   const uint64_t value_id = database_.NewStringId(chunks);
   for (uint64_t i = 0; i < chunks; ++i) {

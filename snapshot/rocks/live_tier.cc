@@ -163,6 +163,11 @@ bool LiveTier::HasSeparateStrings() const {
   return database_->piece_family->tables().HasStrings();
 }
 
+bool LiveTier::HasLargeStrings() const {
+  const MutexLock lock(database_->ingestion_lock.mutex());
+  return database_->piece_family->tables().HasLargeStrings();
+}
+
 bool LiveTier::Congested() const {
   if (database_->piece_cleaner->Congested()) return true;
   const uint64_t files = database_->NewestFiles();

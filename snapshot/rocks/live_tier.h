@@ -4,7 +4,7 @@
 // the tier itself is scratch: after a crash it is made again from a checkpoint (R14).
 //
 //   rows        cold key -> header and value, or value id
-//   chunks      (value id, n) -> 64 KiB of an immutable long value
+//   chunks      (value id, n) -> 64 KiB of an immutable long value from an earlier version
 //   pieces      (number, value id) -> a page or a node of a large collection, or a chunk of a
 //               separate string
 //   expiries    (expiry ms, cold key): which keys may be due; a hint, the row's header decides
@@ -192,6 +192,7 @@ class LiveTier {
   uint64_t ReplacedBytes() const;
   // Returns true if a piece table has chunks of a separate string, even if they are dead.
   bool HasSeparateStrings() const;
+  bool HasLargeStrings() const;  // This is the same for strings above kLargeStringBytes.
   // What work in the background met that nobody was told of: a table that cannot be read right. All
   // else goes on, but for Compact.
   std::optional<Error> Damage();
@@ -225,6 +226,7 @@ class LiveTier {
   friend class ExpirySweep;
   friend class PieceCollector;
   friend class RangeCleaner;
+  friend class ReleasedLanding;  // Only tests still write strings to `chunks`.
   explicit LiveTier(std::unique_ptr<TierDatabase> database);
 
   std::unique_ptr<TierDatabase> database_;

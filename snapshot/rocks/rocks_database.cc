@@ -435,10 +435,8 @@ Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take,
     left -= chunk.size();
     return take(chunk);
   };
-  const bool is_separate =
-      header.payload_bytes <= kMostSeparateBytes &&
-      HF_TRY(pieces->ReadSeparate(header.value_id, 0, ChunksOf(header.payload_bytes), only_cached,
-                                  take_chunk));
+  const bool is_separate = HF_TRY(pieces->ReadSeparate(
+      header.value_id, 0, ChunksOf(header.payload_bytes), only_cached, take_chunk));
   if (is_separate) return CheckLastChunk(header);
   return only_cached ? NotCached() : ReadFromChunks(header, take);
 }

@@ -16,10 +16,12 @@ namespace {
 // that is more than compactions spend on copying it.
 constexpr size_t kLeastSeparateBytes = size_t{4} << 10;
 
-// Piece tables compress their values, which would slow the reads of a type that avoids that.
+// Piece tables compress their values, which would slow the reads of a type that avoids that. Its
+// values stay in their rows if they fit.
 bool IsWorthSeparating(const ColdHeader& header, uint64_t bytes) {
-  return header.value_id == 0 && RowOf(header.type).packs_rows && bytes >= kLeastSeparateBytes &&
-         bytes <= (IsPlainBytes(header.type) ? kMostSeparateBytes : kInlineBytes);
+  if (header.value_id != 0) return false;
+  if (bytes > kInlineBytes) return IsPlainBytes(header.type);
+  return RowOf(header.type).packs_rows && bytes >= kLeastSeparateBytes;
 }
 
 // Collections that shrink so much are cheap to copy. They also tend to share their field names,
@@ -58,10 +60,8 @@ class RowLanding {
       HF_CHECK(header.separate_run || header.size == payload.size());
       if (header.separate_run) header.shape = memtable::ShapeOfRun(payload);
       header.value_id = landing_.PutString(std::exchange(payload, {}));
-    } else if (payload.size() > kInlineBytes) {
-      PutChunks(payload, header);
-      payload = {};
     }
+    HF_CHECK(payload.size() <= kInlineBytes);
     KeyBatch::Change& change = PutHeader(write.key, header, payload);
     change.rest = payload;
     change.probe_tag = write.probe_tag;
@@ -74,14 +74,6 @@ class RowLanding {
   // A place of version 0.1.0 that cannot be read now is taken to be absent. Few stores have any.
   std::string PlaceOf(const ColdKey& key) const {
     return RowStore(database_).PlaceOf(key).value_or(EncodeColdKey(key));
-  }
-
-  void PutChunks(std::string_view payload, ColdHeader& header) {
-    header.value_id = database_.NewValueId();
-    for (uint64_t at = 0; at < payload.size(); at += kChunkBytes) {
-      landing_.Put(kChunks, BigEndianKey(header.value_id, BigEndianKey(at / kChunkBytes)),
-                   payload.substr(at, kChunkBytes));
-    }
   }
 
   KeyBatch::Change& PutHeader(const ColdKey& key, const ColdHeader& header,

@@ -56,7 +56,7 @@ bool ValueReader::TryBehindRow(ColdValue& row, ReadDepth depth) {
 }
 
 bool ValueReader::RequestString(const ColdHeader& header) {
-  return header.value_id == 0 || header.paged || header.payload_bytes > kMostSeparateBytes ||
+  return header.value_id == 0 || header.paged ||
          PieceReader::RequestString(*database_.piece_family, header.value_id,
                                     ChunksOf(header.payload_bytes));
 }

@@ -30,9 +30,7 @@ uint64_t BytesOfPartlyCold(const memtable::Entry& entry) {
 }
 
 uint64_t StringIdOf(const snapshot::ColdHeader& header) {
-  const bool may_be_separate = !header.paged &&
-                               (IsPlainBytes(header.type) || header.separate_run) &&
-                               header.payload_bytes <= snapshot::kMostSeparateBytes;
+  const bool may_be_separate = !header.paged && (IsPlainBytes(header.type) || header.separate_run);
   return may_be_separate ? header.value_id : 0;
 }
 

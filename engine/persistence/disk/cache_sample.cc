@@ -94,7 +94,7 @@ Status CacheSample::Draw(double chance, DiskCandidates& candidates,
 // much it is used.
 void CacheSample::Add(const DiskCandidates::Key& key) {
   const bool is_separate = snapshot::EvictionStep::IsSeparateString(tier_, key.string_id);
-  if (is_separate || (key.is_reference && key.bytes <= snapshot::kMostSeparateBytes)) {
+  if (is_separate || (key.is_reference && key.bytes <= snapshot::kLargeStringBytes)) {
     ++strings_;
     string_bytes_ += key.bytes;
   } else if (key.is_in_row) {

@@ -21,6 +21,7 @@
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/sim/test_size.h"
+#include "tests/unit/snapshot/released_landing.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -64,7 +65,7 @@ std::string Bytes(SeededRandom& random, size_t size) {
 // Database n is in space n + 3; space 1 is what a FLUSHDB left.
 SpaceId SpaceOf(uint32_t database) { return database + 3; }
 
-void LandKeys(LiveTier& tier, SpaceId space, const Keys& keys) {
+void LandKeys(LiveTier& tier, SpaceId space, const Keys& keys, bool as_released = true) {
   std::vector<ColdWrite> writes;
   for (const auto& [name, value] : keys) {
     ColdWrite& write = writes.emplace_back();
@@ -72,7 +73,7 @@ void LandKeys(LiveTier& tier, SpaceId space, const Keys& keys) {
     write.header = {.expiry_ms = value.expiry_ms, .size = value.payload.size()};
     write.payload = value.payload;
   }
-  ASSERT_TRUE(tier.Land(writes));
+  ASSERT_TRUE(as_released ? ReleasedLanding::Land(tier, writes) : tier.Land(writes));
 }
 
 DataSet RandomData(SeededRandom& random) {
@@ -84,7 +85,7 @@ DataSet RandomData(SeededRandom& random) {
       Value& value = keys[fmt::format("key:{}:{}", database, i)];
       value.payload = Bytes(random, size);
       // This one lies in `chunks`, and the other long strings are separate.
-      if (database == 2 && i == 8) value.payload = std::string(kMostSeparateBytes + 1, 'c');
+      if (database == 2 && i == 8) value.payload = std::string(kLargeStringBytes + 1, 'c');
       if (i % 3 == 0) value.expiry_ms = static_cast<UnixMs>(random.Below(1'000'000));
     }
   }
@@ -297,7 +298,7 @@ class SeparateStringsFeatureTest : public testing::Test {
     Keys keys;
     for (int i = 0; i < count; ++i)
       keys[fmt::format("key:{}:{}", bytes, i)].payload = Bytes(random_, bytes);
-    LandKeys(*tier_, SpaceOf(0), keys);
+    LandKeys(*tier_, SpaceOf(0), keys, /*as_released=*/false);
     data_[0].merge(keys);
   }
   void Save(const std::string& path) {
@@ -320,6 +321,16 @@ class SeparateStringsFeatureTest : public testing::Test {
   std::unique_ptr<LiveTier> tier_ =
       *LiveTier::Open({.directory = folder_ / "tier", .checkpoint = {}});
 };
+
+// Version 0.6.0 would take a large string in a piece table for a damaged one.
+TEST_F(SeparateStringsFeatureTest, LargeStringsHaveAFeatureOfTheirOwn) {
+  for (const size_t bytes : {kLargeStringBytes, kLargeStringBytes + 1}) {
+    LandStrings(1, bytes);
+    Save(path_);
+    EXPECT_TRUE(ListsFeature(path_));
+    EXPECT_EQ(Contents(path_).at("HOLDFAST").contains("large-strings"), bytes > kLargeStringBytes);
+  }
+}
 
 TEST_F(SeparateStringsFeatureTest, IsListedOnlyIfTheTierHasSuchStrings) {
   LandStrings(1, 100);

@@ -18,6 +18,7 @@
 #include "holdfast/random.h"
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/eventually.h"
+#include "tests/unit/snapshot/released_landing.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -111,10 +112,10 @@ class CachedReadsTest : public testing::Test {
 TEST_F(CachedReadsTest, LongSeparateStringsAreReadUpToTheGivenBytes) {
   const std::vector<ColdKey> keys = {Key(0), Key(1), Key(2)};
   for (size_t i = 0; i < keys.size(); ++i) {
-    values_[i].resize(i < 2 ? 100'000 : kMostSeparateBytes + 1, 'x');
+    values_[i].resize(i < 2 ? 100'000 : kLargeStringBytes + 1, 'x');
     const ColdWrite write{
         .key = keys[i], .header = {.size = values_[i].size()}, .payload = values_[i]};
-    ASSERT_TRUE(tier_->Land({&write, 1}));
+    ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&write, 1}));
   }
   const auto count_read = [&](uint64_t long_bytes) {
     const auto rows = tier_->ReadCached(keys, long_bytes);

@@ -72,7 +72,8 @@ class EvictionStepTest : public StringTierTest {
 
 TEST_F(EvictionStepTest, ATierWithoutSeparateStringsHasNothingToTake) {
   ASSERT_TRUE(Land(NewStrings(0, kEach, 100)));
-  ASSERT_TRUE(Land(NewStrings(kEach, kEach + 1, kMostSeparateBytes + 1)));
+  lands_as_released_ = true;
+  ASSERT_TRUE(Land(NewStrings(kEach, kEach + 1, kLargeStringBytes + 1)));
   EXPECT_EQ(tier_->Layout().string_bytes, 0U);
   EvictionStep step(*tier_);
   EXPECT_FALSE(EvictionStep::IsSeparateString(*tier_, HeaderNamed(NameAt(kEach)).value_id));

@@ -32,6 +32,7 @@
 #include "tests/sim/waiting_thread.h"
 #include "tests/unit/snapshot/faulty_disk.h"
 #include "tests/unit/snapshot/landing_levels.h"
+#include "tests/unit/snapshot/released_landing.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -464,9 +465,9 @@ TEST_F(LiveTierDiskTest, AValueWhoseNamesCannotBeReadStays) {
 
 TEST_F(LiveTierDiskTest, ALongValueThatCannotBeReadIsNotTakenForDamaged) {
   const std::string name = NameOf(1);
-  const std::string value = SeededBytes(1, kMostSeparateBytes + 1);
+  const std::string value = SeededBytes(1, kLargeStringBytes + 1);
   const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
-  ASSERT_TRUE(tier_->Land({&write, 1}));
+  ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&write, 1}));
   ASSERT_TRUE(tier_->Compact());
   const ColdHeader header = (*tier_->Read({&write.key, 1}, ReadDepth::kHeader))[0]->header;
   int failed = 0;
@@ -482,14 +483,14 @@ TEST_F(LiveTierDiskTest, ALongValueThatCannotBeReadIsNotTakenForDamaged) {
 
 // Each value is in a table of its own, and there are too few tables for a compaction.
 TEST_F(LiveTierDiskTest, AReadOfALongValueTouchesOnlyItsOwnTable) {
-  for (const size_t size : {size_t{70'000}, kMostSeparateBytes + 1}) {
+  for (const size_t size : {size_t{70'000}, kLargeStringBytes + 1}) {
     Open({});
     const std::string value = SeededBytes(1, size);
     std::vector<ColdHeader> headers;
     for (int i = 0; i < 4; ++i) {
       const std::string name = NameOf(i);
       const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
-      ASSERT_TRUE(tier_->Land({&write, 1}));
+      ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&write, 1}));
       headers.push_back((*tier_->Read({&write.key, 1}, ReadDepth::kHeader))[0]->header);
     }
     ASSERT_TRUE(tier_->Flush());
@@ -542,12 +543,12 @@ TEST_F(LiveTierDiskTest, TheSweepGoesOnBehindWhatItCannotRead) {
   std::vector<ColdHeader> headers;
   for (int i = 0; i < kValues; ++i) {
     const std::string name = NameOf(i);
-    const std::string value = SeededBytes(static_cast<uint64_t>(i), kMostSeparateBytes + 1);
+    const std::string value = SeededBytes(static_cast<uint64_t>(i), kLargeStringBytes + 1);
     const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
-    ASSERT_TRUE(tier_->Land({&write, 1}));
+    ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&write, 1}));
     headers.push_back(header_of(name));
     const ColdWrite erase{.key = KeyOf(name), .erase = true};
-    ASSERT_TRUE(tier_->Land({&erase, 1}));
+    ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&erase, 1}));
   }
   ASSERT_TRUE(tier_->Compact());
   const std::string table = *Tables().begin();
@@ -570,13 +571,13 @@ TEST_F(LiveTierDiskTest, WhatIsDeadLeavesTheDiskThoughACompactionFailed) {
   const std::string value = SeededBytes(1, 5'000'000);
   const std::string name = NameOf(1);
   const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
-  ASSERT_TRUE(tier_->Land({&write, 1}));
-  const std::string small = SeededBytes(2, kMostSeparateBytes + 1);
+  ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&write, 1}));
+  const std::string small = SeededBytes(2, kLargeStringBytes + 1);
   const std::string other = NameOf(2);
   const ColdWrite stays{.key = KeyOf(other), .header = {.size = small.size()}, .payload = small};
-  ASSERT_TRUE(tier_->Land({&stays, 1}));
+  ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&stays, 1}));
   const ColdWrite erase{.key = KeyOf(name), .erase = true};
-  ASSERT_TRUE(tier_->Land({&erase, 1}));
+  ASSERT_TRUE(ReleasedLanding::Land(*tier_, {&erase, 1}));
   ASSERT_TRUE(tier_->SweepValues(0, 100, [](uint64_t) { return false; }));
   std::atomic<int> failed{0};
   disk_->Fail([&](DiskCall call, const std::string& path, uint64_t) {

@@ -21,6 +21,7 @@
 #include "tests/sim/eventually.h"
 #include "tests/unit/snapshot/fake_pieces.h"
 #include "tests/unit/snapshot/landing_levels.h"
+#include "tests/unit/snapshot/released_landing.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -284,11 +285,11 @@ void ExpectValuesSharedAndFreed(size_t payload_bytes, size_t other_bytes) {
   const std::string other = Bytes(random, other_bytes);
   const auto put = [&](std::string_view name, ColdHeader header, std::string_view bytes) {
     const ColdWrite write{.key = {0, 5, name}, .header = header, .payload = bytes};
-    return tier->Land({&write, 1}).has_value();
+    return ReleasedLanding::Land(*tier, {&write, 1}).has_value();
   };
   const auto erase = [&](std::string_view name) {
     const ColdWrite write{.key = {0, 5, name}, .erase = true};
-    return tier->Land({&write, 1}).has_value();
+    return ReleasedLanding::Land(*tier, {&write, 1}).has_value();
   };
   const auto read = [&](std::string_view name) {
     const ColdKey key{0, 5, name};
@@ -325,7 +326,7 @@ void ExpectValuesSharedAndFreed(size_t payload_bytes, size_t other_bytes) {
   EXPECT_EQ(tier->SweepValues(*next, 5, nothing_queued), 0u);
   EXPECT_EQ(tier->ValuesFreed(), 1U);
   // A separate string that was freed can be read until its table is cleaned.
-  ASSERT_TRUE(payload_bytes > kMostSeparateBytes || tier->Compact());
+  ASSERT_TRUE(payload_bytes > kLargeStringBytes || tier->Compact());
   EXPECT_EQ(read("other")->block->view(), other);
   EXPECT_EQ((*tier->ReadLong(second, (*row)[0]->header))->payload, "short");
   ASSERT_TRUE(erase("second"));
@@ -343,7 +344,7 @@ void ExpectValuesSharedAndFreed(size_t payload_bytes, size_t other_bytes) {
 }
 
 TEST(LiveTierTest, LongValuesAreSharedAndFreed) {
-  ExpectValuesSharedAndFreed(2'000'003, kMostSeparateBytes + 1);
+  ExpectValuesSharedAndFreed(2'000'003, kLargeStringBytes + 1);
 }
 
 TEST(LiveTierTest, SeparateStringsAreSharedAndFreed) {
@@ -459,16 +460,16 @@ void ExpectStringReadAsItsSuccessor(size_t bytes) {
   const ColdKey key{0, 5, "k"};
   const std::string text(bytes, 'x');
   const ColdWrite string{.key = key, .header = {.size = text.size()}, .payload = text};
-  ASSERT_TRUE(tier->Land({&string, 1}));
+  ASSERT_TRUE(ReleasedLanding::Land(*tier, {&string, 1}));
   const ColdHeader header = (*tier->Read({&key, 1}, ReadDepth::kRow))[0]->header;
   const memtable::CollectionImage image = ListImage(tier->NewValue(), 300);
   const ColdWrite list{.key = key,
                        .header = {.type = memtable::ValueType::kList, .size = 300},
                        .collection = &image};
-  ASSERT_TRUE(tier->Land({&list, 1}));
+  ASSERT_TRUE(ReleasedLanding::Land(*tier, {&list, 1}));
   EXPECT_EQ(tier->SweepValues(0, 100, [](uint64_t) { return false; }), 0u);
   EXPECT_EQ(tier->ValuesFreed(), 1u);
-  ASSERT_TRUE(bytes > kMostSeparateBytes || tier->Compact());
+  ASSERT_TRUE(bytes > kLargeStringBytes || tier->Compact());
   const auto read = tier->ReadLong(key, header);
   ASSERT_TRUE(read && *read) << read.error().message;
   ASSERT_NE((*read)->collection, nullptr);
@@ -477,7 +478,7 @@ void ExpectStringReadAsItsSuccessor(size_t bytes) {
 
 TEST(LiveTierTest, AStringThatHasBecomeACollectionIsReadAsOne) {
   ExpectStringReadAsItsSuccessor(100'000);
-  ExpectStringReadAsItsSuccessor(kMostSeparateBytes + 1);
+  ExpectStringReadAsItsSuccessor(kLargeStringBytes + 1);
 }
 
 // RocksDB's own compactions do not know that it is dead.
@@ -485,14 +486,14 @@ TEST(LiveTierTest, WhatWasFreedOrDroppedLeavesTheDisk) {
   const Folder folder;
   const auto tier = MustOpen(folder / "tier");
   SeededRandom random(13);
-  const std::string payload = Bytes(random, kMostSeparateBytes + 1);
+  const std::string payload = Bytes(random, kLargeStringBytes + 1);
   const std::string small = Bytes(random, 1000);
   std::vector<ColdWrite> writes;
   for (uint64_t i = 0; i < 20; ++i)
     writes.push_back({.key = {1, i, "k"}, .header = {.size = payload.size()}, .payload = payload});
   for (uint64_t i = 20; i < 10'000; ++i)
     writes.push_back({.key = {2, i, "k"}, .header = {.size = small.size()}, .payload = small});
-  ASSERT_TRUE(tier->Land(writes) && tier->Flush());
+  ASSERT_TRUE(ReleasedLanding::Land(*tier, writes) && tier->Flush());
   const uint64_t before = tier->Figures().disk_bytes;
   tier->CompactDead(true);
   ASSERT_TRUE(tier->DropSpace(1));
@@ -515,7 +516,7 @@ TEST(LiveTierTest, ReplacedTablesOfLongValuesCallForOneCheckpoint) {
   const Folder folder;
   const auto tier = MustOpen(folder / "tier");
   SeededRandom random(14);
-  const std::string payload = Bytes(random, kMostSeparateBytes + 1);
+  const std::string payload = Bytes(random, kLargeStringBytes + 1);
   const auto look = [&] {
     tier->CompactDead(false);
     return tier->CheckpointIsStale();
@@ -523,12 +524,12 @@ TEST(LiveTierTest, ReplacedTablesOfLongValuesCallForOneCheckpoint) {
   std::vector<ColdWrite> writes(20);
   for (uint64_t i = 0; i < writes.size(); ++i)
     writes[i] = {.key = {1, i, "k"}, .header = {.size = payload.size()}, .payload = payload};
-  ASSERT_TRUE(tier->Land(writes));
+  ASSERT_TRUE(ReleasedLanding::Land(*tier, writes));
   ASSERT_TRUE(tier->Checkpoint(folder / "full"));
   for (int i = 0; i < 10; ++i) EXPECT_FALSE(look());
   writes.pop_back();
   for (ColdWrite& write : writes) write = {.key = write.key, .erase = true};
-  ASSERT_TRUE(tier->Land(writes));
+  ASSERT_TRUE(ReleasedLanding::Land(*tier, writes));
   ASSERT_EQ(tier->SweepValues(0, 100, [](uint64_t) { return false; }), 0U);
   ASSERT_TRUE(tier->Compact());
   ASSERT_LT(tier->Figures().disk_bytes, 2'000'000U);

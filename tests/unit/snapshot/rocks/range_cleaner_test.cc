@@ -21,6 +21,7 @@
 #include "tests/sim/test_seed.h"
 #include "tests/sim/test_size.h"
 #include "tests/unit/snapshot/landing_levels.h"
+#include "tests/unit/snapshot/released_landing.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -70,7 +71,7 @@ class RangeCleanerTest : public testing::Test {
                         .header = {.expiry_ms = expiry_ms, .size = bytes},
                         .payload = values.emplace_back(ValueAt(i, bytes))});
     }
-    ASSERT_TRUE(tier_->Land(writes) && tier_->Flush());
+    ASSERT_TRUE(ReleasedLanding::Land(*tier_, writes) && tier_->Flush());
   }
   // Leaves small tables in the bottom level. RocksDB 9 would put a large one there undivided.
   void PutAndMerge(uint64_t keys, size_t bytes) {
@@ -143,13 +144,13 @@ TEST_F(RangeCleanerTest, RowsAreRewrittenInSmallJobs) { ExpectSmallJobs(2000, 40
 
 // Their deletions are range deletions, in a table that has nothing else.
 TEST_F(RangeCleanerTest, LongValuesAreRewrittenInSmallJobs) {
-  ExpectSmallJobs(16, kMostSeparateBytes + 1);
+  ExpectSmallJobs(16, kLargeStringBytes + 1);
 }
 
 // Each sweep erases the values right after those of the one before, so their tables touch.
 TEST_F(RangeCleanerTest, AdjacentRangeDeletionsAreMerged) {
   constexpr uint64_t kKeys = 12;
-  constexpr size_t kBytes = kMostSeparateBytes + 1;
+  constexpr size_t kBytes = kLargeStringBytes + 1;
   PutAndMerge(kKeys, kBytes);
   for (uint64_t first = 0; first < kKeys - 3; first += 3) {
     std::vector<ColdWrite> writes;
@@ -169,7 +170,7 @@ TEST_F(RangeCleanerTest, SeparateStringsAreRewrittenInSmallJobs) {
 
 TEST_F(RangeCleanerTest, TablesWithoutChangesAreNotRewritten) {
   constexpr uint64_t kKeys = 16;
-  constexpr size_t kBytes = kMostSeparateBytes + 1;
+  constexpr size_t kBytes = kLargeStringBytes + 1;
   for (uint64_t from = 0; from < kKeys; from += 2)
     PutRange(from, from + 2, kBytes, memtable::kNoExpiry);
   MergeAll();
@@ -254,14 +255,14 @@ TEST_F(RangeCleanerTest, LandedFilesDoNotPileUp) {
 
 TEST_F(RangeCleanerTest, TheTiersOwnCompactionsAreLeftToTheCleaner) {
   constexpr uint64_t kKeys = 8;
-  PutAndMerge(kKeys, kMostSeparateBytes + 1);
+  PutAndMerge(kKeys, kLargeStringBytes + 1);
   EraseEveryFourth(kKeys);
   tier_->CompactDead(/*needs_room=*/true);
   largest_job_ = 0;
   while (cleaner_->NeedsUpkeep()) ASSERT_TRUE(cleaner_->KeepUp(Hooks()));
   EXPECT_GT(largest_job_, 0U);
-  EXPECT_LT(largest_job_, 2 * kMostSeparateBytes);
-  EXPECT_LT(tier_->Layout().bytes, kKeys * kMostSeparateBytes * 4 / 5);
+  EXPECT_LT(largest_job_, 2 * kLargeStringBytes);
+  EXPECT_LT(tier_->Layout().bytes, kKeys * kLargeStringBytes * 4 / 5);
 }
 
 TEST_F(RangeCleanerTest, OnlyHintsThatMatchTheirRowsSurviveASweep) {

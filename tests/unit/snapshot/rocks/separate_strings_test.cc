@@ -46,7 +46,7 @@ class SeparateStringsTest : public StringTierTest {
   Strings BorderStrings() {
     Strings strings;
     for (const size_t bytes : {kShortestBytes - 1, kShortestBytes, kInlineBytes, kInlineBytes + 1,
-                               kMostSeparateBytes, kMostSeparateBytes + 1})
+                               kLargeStringBytes, kLargeStringBytes + 1})
       strings[NameAt(bytes)] = samples::RandomBytes(random_, bytes);
     return strings;
   }
@@ -87,10 +87,10 @@ TEST_F(SeparateStringsTest, EachDepthReadsTheStringsAtTheBordersOfSize) {
       if (bare.header.value_id == 0) continue;
       EXPECT_TRUE(TextOf(tier_->ReadLong(KeyNamed(name), bare.header).value().value()) == *text);
     }
-    const uint64_t separate = kShortestBytes + 2 * kInlineBytes + 1 + kMostSeparateBytes;
+    const uint64_t separate = kShortestBytes + 2 * kInlineBytes + 2 * kLargeStringBytes + 2;
     EXPECT_GT(PieceTableBytes(), separate);
     EXPECT_LT(PieceTableBytes(), separate + kInlineBytes);
-    EXPECT_EQ(TablesOf("chunks").size(), 1U);
+    EXPECT_EQ(TablesOf("chunks").size(), 0U);
     Restart();
   }
 }
@@ -157,8 +157,9 @@ TEST_F(SeparateStringsTest, TheCheckpointReaderGivesEveryString) {
 
 // The new pages have the string's id, and their sweep must leave the chunks under them alone.
 TEST_F(SeparateStringsTest, AStringWithAChangedPageKeepsItsChunks) {
-  for (const size_t bytes : {kInlineBytes + 1, kMostSeparateBytes, kMostSeparateBytes + 1}) {
+  for (const size_t bytes : {kInlineBytes + 1, kLargeStringBytes + 1, kLargeStringBytes + 2}) {
     SCOPED_TRACE(bytes);
+    lands_as_released_ = bytes == kLargeStringBytes + 2;
     OpenEmpty();
     const std::string name = NameAt(0);
     ASSERT_TRUE(Land(NewStrings(0, 1, bytes)));
@@ -182,7 +183,7 @@ TEST_F(SeparateStringsTest, AStringWithAChangedPageKeepsItsChunks) {
 
 TEST_F(SeparateStringsTest, AReaderWithAnOldHeaderGetsTheNewValueAfterACleaning) {
   const std::string name = NameAt(0);
-  const std::array sizes = {size_t{10}, kUsualBytes, 2 * kChunkBytes, kMostSeparateBytes + 1};
+  const std::array sizes = {size_t{10}, kUsualBytes, 2 * kChunkBytes, kLargeStringBytes + 1};
   for (const size_t old_bytes : {kUsualBytes, 2 * kChunkBytes}) {
     for (const size_t new_bytes : sizes) {
       SCOPED_TRACE(fmt::format("from {} to {} bytes", old_bytes, new_bytes));
@@ -430,7 +431,7 @@ void SeparateStringsTest::LandRandomStrings() {
     size_t bytes = kShortestBytes - 100 + random_.Below(20'000);
     if (kind < 15) bytes = random_.Below(100);
     if (kind >= 90) bytes = kInlineBytes + random_.Below(100'000);
-    if (kind == 99) bytes = kMostSeparateBytes + random_.Below(2);
+    if (kind == 99) bytes = kLargeStringBytes + random_.Below(2);
     std::optional<std::string>& text = strings[NameAt(random_.Below(40))];
     if (random_.Below(6) != 0) text = samples::RandomBytes(random_, bytes);
   }
@@ -461,6 +462,7 @@ void SeparateStringsTest::RandomStep() {
 TEST_F(SeparateStringsTest, RandomWorkNeverBringsBackAnOverwrittenString) {
   for (uint64_t seed = TestSeed(); seed < TestSeed() + TestRounds(3U); ++seed) {
     random_ = SeededRandom(seed);
+    lands_as_released_ = seed % 2 == 0;
     OpenEmpty();
     for (int step = 0; step < 100; ++step) {
       SCOPED_TRACE(fmt::format("seed {}, step {}", seed, step));

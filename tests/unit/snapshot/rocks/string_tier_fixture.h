@@ -22,6 +22,7 @@
 #include "snapshot/rocks/piece_collector.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/unit/snapshot/faulty_disk.h"
+#include "tests/unit/snapshot/released_landing.h"
 #include "tests/unit/snapshot/rocks/sample_values.h"
 
 namespace holdfast::snapshot {
@@ -99,7 +100,7 @@ class StringTierTest : public testing::Test {
       write.header = {.expiry_ms = expiry_ms, .size = text->size()};
       write.payload = *text;
     }
-    HF_TRY_STATUS(tier_->Land(writes));
+    HF_TRY_STATUS(lands_as_released_ ? ReleasedLanding::Land(*tier_, writes) : tier_->Land(writes));
     for (const auto& [name, text] : strings) model_[name] = text;
     return {};
   }
@@ -155,6 +156,7 @@ class StringTierTest : public testing::Test {
   SeededRandom random_{1};
   Strings model_;
   int checkpoints_ = 0;
+  bool lands_as_released_ = false;
 };
 
 }  // namespace holdfast::snapshot

@@ -132,15 +132,14 @@ struct LiveTierLayout {
   // This part of the merged bytes is dead pieces, which the last cleaning has left.
   uint64_t tolerated_bytes = 0;
   uint64_t string_bytes = 0;      // This part of `piece_bytes` is in tables with separate strings.
-  uint64_t long_value_bytes = 0;  // This part of `bytes` holds the strings above 1 MiB.
+  uint64_t dead_piece_bytes = 0;  // The sweeps have found so much of `piece_bytes` to be dead.
+  uint64_t long_value_bytes = 0;  // This part of `bytes` lies in `chunks`.
   uint64_t erased_long_value_bytes = 0;  // About so much of those is dead.
   uint64_t spill_bytes = 0;
   uint64_t row_bytes = 0;      // This is the size of the tables of rows.
   uint64_t raw_row_bytes = 0;  // Their keys and values have this size outside of a table.
-  // The rows of the bottom level, which has no more than one for each key.
-  uint64_t bottom_rows = 0;
-  uint64_t bottom_row_bytes = 0;
-  uint64_t newest_bytes = 0;  // This is the largest level 0 of any column family.
+  uint64_t bottom_rows = 0;    // The bottom level has no more than one row for each key.
+  uint64_t newest_bytes = 0;   // This is the largest level 0 of any column family.
   uint64_t largest_table_bytes = 0;
   uint64_t compacting_bytes = 0;  // This is the input of all running compactions.
   uint64_t merge_speed = 0;       // The recent merges of ranges have read so many bytes a second.

@@ -1,6 +1,7 @@
 #include "snapshot/pieces/piece_cleaner.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <thread>
 #include <utility>
@@ -116,7 +117,6 @@ std::vector<PieceTableFacts> PieceCleaner::FactsOf(Tables tables) const {
         {.live_share = pieces == 0 ? 0 : std::max(table->marks().LiveShare(), least_share),
          .live_bytes = std::max(table->LiveBytes(), pieces * kLeastCountedPieceBytes),
          .recompressed = table->recompressed(),
-         .has_strings = table->marks().ListsChunks(),
          .age = tables_.Clock() - table->queued_at()});
   }
   return facts;
@@ -152,40 +152,28 @@ Result<bool> PieceCleaner::Step(Effort effort, Clock::time_point now) {
 }
 
 // Tables that appear meanwhile are left alone, so it ends however fast pieces land and die.
-Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between,
-                         uint64_t postponable_bytes) {
+Status PieceCleaner::Run(Effort effort) {
   const uint64_t last_number = tables_.last_number();
   std::set<std::string> paths;
   for (const auto at_first = tables_.All(); const PieceTables::Table& table : *at_first)
     paths.insert(table->path());
   for (bool worked = true; worked;) {
-    {
-      const MutexLock lock(mutex_);
-      if (family_.cancelled())
-        return MakeError(ErrorCode::kUnavailable, "the cold tier is closing");
-      worked = HF_TRY(DropDead());
-      const auto all = tables_.All();
-      std::vector<PieceTableFacts> facts = FactsOf(*all);
-      for (size_t i = 0; i < facts.size(); ++i)
-        facts[i].excluded = !paths.contains((*all)[i]->path());
-      const PieceTables::Totals totals = tables_.Sum();
-      const bool is_enough = totals.bytes - totals.live_bytes < postponable_bytes;
-      if (!worked)
-        worked =
-            HF_TRY(RewriteSome(*all, facts, is_enough ? Effort::kSteady : effort, Clock::now()));
-    }
-    if (worked && between) HF_TRY_STATUS(between());
+    const MutexLock lock(mutex_);
+    if (family_.cancelled()) return MakeError(ErrorCode::kUnavailable, "the cold tier is closing");
+    worked = HF_TRY(DropDead());
+    const auto all = tables_.All();
+    std::vector<PieceTableFacts> facts = FactsOf(*all);
+    for (size_t i = 0; i < facts.size(); ++i)
+      facts[i].excluded = !paths.contains((*all)[i]->path());
+    if (!worked) worked = HF_TRY(RewriteSome(*all, facts, effort, Clock::now()));
   }
-  uint64_t left_bytes = 0;
   for (const auto all = tables_.All(); const PieceTables::Table& table : *all) {
-    if (table->last() > last_number) continue;
-    tables_.Settle(*table);
-    if (table->marks().LiveShare() < kRoomLiveShare) left_bytes += table->ToleratedBytes();
+    if (table->last() <= last_number) tables_.Settle(*table);
   }
-  postponed_bytes_.store(std::min(left_bytes, postponable_bytes));
   return {};
 }
 
+// No step can free anything in an unreadable table, so that must not make further steps due.
 PieceTables::List PieceCleaner::TakeOldest(int64_t now_ms) {
   const MutexLock lock(mutex_);
   const auto all = tables_.All();
@@ -193,6 +181,7 @@ PieceTables::List PieceCleaner::TakeOldest(int64_t now_ms) {
   ExcludeUnreadable(*all, facts, Clock::now());
   for (size_t i = 0; i < facts.size(); ++i) {
     if ((*all)[i]->expiry_ms() <= now_ms) facts[i].age = UINT64_MAX;
+    if (facts[i].excluded) tables_.Settle(*(*all)[i]);
   }
   const std::optional<CleaningJob> job = PlanEviction(facts, RulesFor(Effort::kSteady));
   if (!job) return {};
@@ -202,8 +191,16 @@ PieceTables::List PieceCleaner::TakeOldest(int64_t now_ms) {
   return {chosen.begin(), chosen.end()};
 }
 
+bool PieceCleaner::HasTablesBefore(uint64_t clock) {
+  const MutexLock lock(mutex_);
+  const auto all = tables_.All();
+  return std::ranges::any_of(*all, [&](const PieceTables::Table& table) HF_REQUIRES(mutex_) {
+    return table->queued_at() < clock && !unreadable_.contains(table->path());
+  });
+}
+
 // The background work may have rewritten some of the tables since they were chosen.
-Result<uint64_t> PieceCleaner::CleanBetween(uint64_t first, uint64_t last) {
+Result<uint64_t> PieceCleaner::CleanBetween(uint64_t first, uint64_t last, Effort effort) {
   HF_CHECK(first <= last);
   const MutexLock lock(mutex_);
   if (family_.cancelled()) return MakeError(ErrorCode::kUnavailable, "the cold tier is closing");
@@ -217,10 +214,17 @@ Result<uint64_t> PieceCleaner::CleanBetween(uint64_t first, uint64_t last) {
     bytes += table->bytes();
     live_bytes += table->LiveBytes();
   }
-  if (static_cast<double>(live_bytes) >= kIdleLiveShare * static_cast<double>(bytes)) return 0;
-  HF_TRY_STATUS(RunJob(chosen, zstd_, Effort::kSteady, Clock::now()));
+  const bool is_strict = effort == Effort::kRoom;
+  const double least_share = is_strict ? kRoomLiveShare : kIdleLiveShare;
+  const bool is_wasteful =
+      static_cast<double>(live_bytes) < least_share * static_cast<double>(bytes);
+  const bool may_shrink = chosen.size() >= kLeastTablesOfMerge ||
+                          (zstd_ && !std::ranges::all_of(chosen, &PieceTable::recompressed));
+  const bool rewrites = is_wasteful || (is_strict && may_shrink);
+  if (rewrites) HF_TRY_STATUS(RunJob(chosen, zstd_, effort, Clock::now()));
+  for (const PieceTables::Table& table : chosen) tables_.Settle(*table);
   HF_TRY(DropDead());  // Tables without any live piece are not rewritten.
-  return bytes - live_bytes;
+  return rewrites ? bytes - live_bytes : 0;
 }
 
 uint64_t PieceCleaner::FreeBytes() const {

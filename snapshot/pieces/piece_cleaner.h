@@ -9,7 +9,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -44,20 +43,19 @@ class PieceCleaner {
   // Runs one job of the background work, and returns false if there is none. After a failure it
   // rewrites nothing for a while.
   Result<bool> Step(Effort effort, Clock::time_point now);
-  // Cleans the tables that exist now, and calls `between` after each job. It stops at the first
-  // error, which is kUnavailable after Cancel. Once no more than `postponable_bytes` are dead, it
-  // works as with kSteady. The fullest tables thus wait until more of them has died.
-  Status Run(Effort effort, const std::function<Status()>& between = nullptr,
-             uint64_t postponable_bytes = 0);
-  // The last Run has left this many dead bytes only because it was allowed to postpone them.
-  uint64_t postponed_bytes() const { return postponed_bytes_.load(); }
+  // Cleans the tables that exist now. It stops at the first error, which is kUnavailable after
+  // Cancel.
+  Status Run(Effort effort);
 
-  // Returns the tables whose strings an eviction should look at next, and moves them to the end of
-  // the queue. They are neighbours. Tables whose strings have expired count as the oldest.
+  // Returns the tables that a step should look at next, and moves them to the end of the queue.
+  // They are neighbours. Tables whose keys have expired count as the oldest.
   PieceTables::List TakeOldest(int64_t now_ms);
-  // Rewrites the tables between these two piece numbers as one, unless few of their bytes are dead.
-  // It returns the bytes that this frees.
-  Result<uint64_t> CleanBetween(uint64_t first, uint64_t last);
+  // Returns true if TakeOldest has yet to take a table that was queued at this PieceTables::Clock.
+  bool HasTablesBefore(uint64_t clock);
+  // Rewrites the tables between these two piece numbers as one, and returns the bytes that this
+  // frees. With kSteady it does so if an eighth of them is dead, and with kRoom if anything is
+  // gained.
+  Result<uint64_t> CleanBetween(uint64_t first, uint64_t last, Effort effort);
 
   // The tables that it writes get about this size. 0 restores the default.
   void SetTableBytes(uint64_t bytes) { limited_table_bytes_.store(bytes); }
@@ -115,7 +113,6 @@ class PieceCleaner {
   std::atomic<uint64_t> landed_before_sweep_{kNoSweep};
   std::atomic<uint64_t> tables_after_merges_;  // So many were left when no merge was due.
   std::atomic<uint64_t> stuck_bytes_{0};       // These dead bytes lie in unreadable tables.
-  std::atomic<uint64_t> postponed_bytes_{0};
   Mutex mutex_;
   Backoff backoff_ HF_GUARDED_BY(mutex_);
   std::map<std::string, Backoff> unreadable_ HF_GUARDED_BY(mutex_);  // The key is a table's path.

@@ -10,7 +10,6 @@ namespace {
 // The inputs of a job are open at the same time only briefly, but its plan and its edit grow with
 // their number.
 constexpr size_t kMostTablesOfJob = 256;
-constexpr size_t kLeastTablesOfMerge = 4;
 constexpr double kSimilarLiveShare = 0.1;
 
 bool WantsRewrite(const PieceTableFacts& table, const CleaningRules& rules) {
@@ -67,12 +66,12 @@ std::optional<CleaningJob> PlanEviction(std::span<const PieceTableFacts> tables,
                                         const CleaningRules& rules) {
   std::optional<size_t> oldest;
   for (size_t i = 0; i < tables.size(); ++i) {
-    if (!tables[i].has_strings || tables[i].excluded) continue;
+    if (tables[i].excluded) continue;
     if (!oldest || tables[i].age > tables[*oldest].age) oldest = i;
   }
   if (!oldest) return std::nullopt;
   return WithNeighbours(tables, *oldest, rules, [&](const PieceTableFacts& table) {
-    return table.has_strings && table.age >= tables[*oldest].age / 2;
+    return table.age >= tables[*oldest].age / 2;
   });
 }
 

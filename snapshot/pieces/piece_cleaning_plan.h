@@ -11,13 +11,14 @@
 
 namespace holdfast::snapshot {
 
+inline constexpr size_t kLeastTablesOfMerge = 4;
+
 struct PieceTableFacts {
   double live_share = 1;  // It is 0 only if every piece is dead.
   uint64_t live_bytes = 0;
   bool recompressed = false;
   bool excluded = false;  // The table may be dropped, but not rewritten.
-  bool has_strings = false;
-  uint64_t age = 0;  // It grows from the time at which the table was written or last chosen.
+  uint64_t age = 0;       // It grows from the time at which the table was written or last chosen.
 };
 
 struct CleaningRules {
@@ -43,7 +44,7 @@ std::optional<CleaningJob> PlanRewrite(std::span<const PieceTableFacts> tables,
 // small landings rewrites a piece only a logarithmic number of times.
 std::optional<CleaningJob> PlanMerge(std::span<const PieceTableFacts> tables,
                                      const CleaningRules& rules);
-// Returns the oldest table with separate strings, and its neighbours that are about as old.
+// Returns the oldest table, and its neighbours that are about as old.
 std::optional<CleaningJob> PlanEviction(std::span<const PieceTableFacts> tables,
                                         const CleaningRules& rules);
 

@@ -101,7 +101,6 @@ bool PieceMarks::Index(uint64_t last, uint64_t most_pieces) {
   for (Group group = First(); group.value_id != 0; group = After(group)) {
     const auto count = [&](uint64_t, uint64_t number, uint64_t bytes) {
       piece_bytes_ += bytes;
-      if (!IsChunkOwner(group.value_id)) page_bytes_ += bytes;
       return number <= last;
     };
     if (group.value_id <= last_listed_id_ || group.value_id > uint64_t{INT64_MAX} ||
@@ -186,6 +185,19 @@ void PieceMarks::AppendLiveNumbers(std::vector<uint64_t>& numbers) const {
   }
 }
 
+void PieceMarks::ForEachLiveValue(const std::function<void(uint64_t, double)>& take) const {
+  for (Group group = First(); group.value_id != 0; group = After(group)) {
+    uint64_t live_bytes = 0;
+    ForEachPiece(group, [&](uint64_t slot, uint64_t, uint64_t bytes) {
+      if (!IsMarked(slot)) live_bytes += bytes;
+      return true;
+    });
+    if (live_bytes == 0) continue;
+    take(ValueIdOf(group.value_id),
+         static_cast<double>(live_bytes) / static_cast<double>(piece_bytes_));
+  }
+}
+
 uint64_t PieceMarks::NextLiveValue(uint64_t from, uint64_t end) const {
   if (live_pieces() == 0) return end;
   for (Group group = From(from); group.value_id != 0 && group.value_id < end;
@@ -233,10 +245,6 @@ double PieceMarks::LiveShare() const {
   const uint64_t dead = dead_bytes_.load();
   HF_CHECK(dead <= piece_bytes_);
   return static_cast<double>(piece_bytes_ - dead) / static_cast<double>(piece_bytes_);
-}
-
-double PieceMarks::ShareOfPages() const {
-  return static_cast<double>(page_bytes_) / static_cast<double>(piece_bytes_);
 }
 
 uint64_t PieceMarks::MemoryBytes() const {

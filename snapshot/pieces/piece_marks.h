@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -50,6 +51,8 @@ class PieceMarks {
   void AppendLive(uint64_t value_id, std::vector<ListedPiece>& pieces) const;
   // Appends the numbers of all pieces that are not marked, in no particular order.
   void AppendLiveNumbers(std::vector<uint64_t>& numbers) const;
+  // Calls `take` with each value that has pieces without a mark, and with their share of the table.
+  void ForEachLiveValue(const std::function<void(uint64_t value_id, double share)>& take) const;
   // Returns the lowest id from `from` on that has a piece without a mark, or `end` if no id below
   // `end` has one.
   uint64_t NextLiveValue(uint64_t from, uint64_t end) const;
@@ -65,8 +68,6 @@ class PieceMarks {
   uint64_t live_pieces() const { return pieces_ - dead_pieces_.load(); }
   // The share of the table's bytes that is not marked, from 0 to 1.
   double LiveShare() const;
-  // The share of the table's bytes that are not chunks of separate strings, whether marked or not.
-  double ShareOfPages() const;
   uint64_t MemoryBytes() const;
 
  private:
@@ -96,7 +97,6 @@ class PieceMarks {
   uint64_t highest_value_id_ = 0;  // It does not have kChunkOwnerBit.
   uint64_t pieces_ = 0;
   uint64_t piece_bytes_ = 0;
-  uint64_t page_bytes_ = 0;
   bool lists_large_string_ = false;
   std::vector<std::atomic<uint64_t>> marks_;
   std::atomic<uint64_t> dead_pieces_{0};

@@ -85,7 +85,7 @@ class PieceTable {
   // The value of PieceTables::Clock when its pieces landed, or were last chosen for an eviction.
   uint64_t queued_at() const { return queued_at_.load(); }
   void SetQueuedAt(uint64_t clock) { queued_at_.store(clock); }
-  // Most of its strings will have expired at this Unix time. Only an eviction finds that out.
+  // Most of its values will have expired at this Unix time. Only a step finds that out.
   int64_t expiry_ms() const { return expiry_ms_.load(); }
   void SetExpiry(int64_t expiry_ms) { expiry_ms_.store(expiry_ms); }
   // Set if the newest checkpoint links the file.

@@ -1,6 +1,7 @@
 #include "snapshot/rocks/eviction_step.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -26,16 +27,54 @@ std::optional<EvictionStep::Key> KeyOfNamer(const RowStore& rows, const std::str
   return named;
 }
 
-std::vector<StoredValueList::Value> ValuesBetween(TierDatabase& database, uint64_t first,
-                                                  uint64_t last) {
-  constexpr size_t kValuesAtOnce = 128;
-  HF_CHECK(first != 0 && first <= last);
+using BytesByValue = std::map<uint64_t, uint64_t>;
+
+uint64_t PartOfTable(const PieceTable& table, double share) {
+  return static_cast<uint64_t>(share * static_cast<double>(table.bytes()));
+}
+
+// Adds the keys of the values to `tables`, and returns the ids of the values that have none. A
+// value that is held may get its row later.
+std::vector<uint64_t> FindKeys(TierDatabase& database, const BytesByValue& bytes_by_value,
+                               EvictionStep::Tables& tables) {
   std::vector<StoredValueList::Value> values;
+  for (const auto& [value_id, bytes] : bytes_by_value) values.push_back({.id = value_id});
+  const std::vector<ValueSweep::Verdict> verdicts = ValueSweep(database).Examine(values);
+  HF_CHECK(verdicts.size() == values.size());
+  const RowStore rows(database);
+  std::vector<uint64_t> unnamed_ids;
+  auto verdict = verdicts.begin();
+  for (const auto& [value_id, bytes] : bytes_by_value) {
+    const auto& [is_known, namers, stale_hints] = *verdict++;
+    if (is_known && namers.empty() && !database.pieces->IsHeld(value_id)) {
+      unnamed_ids.push_back(value_id);
+      tables.dead_bytes += bytes;
+    }
+    for (const auto& [place, header] : namers) {
+      std::optional<EvictionStep::Key> key = KeyOfNamer(rows, place);
+      if (!key) continue;
+      key->expiry_ms = header.expiry_ms;
+      key->value_id = value_id;
+      key->bytes = database.BytesOutsideRow(header) / namers.size();
+      key->taken_bytes = bytes / namers.size();
+      tables.keys.push_back(*std::move(key));
+    }
+  }
+  return unnamed_ids;
+}
+
+// The ids ascend. Those of values that are gone are left out.
+std::vector<StoredValueList::Value> ValuesWithIds(TierDatabase& database,
+                                                  std::span<const uint64_t> ids) {
+  constexpr size_t kValuesAtOnce = 32;
   StoredValueList list(database);
-  while (first != 0 && first <= last) first = list.Append(first, kValuesAtOnce, values);
-  const PieceTables& tables = database.piece_family->tables();
-  std::erase_if(values, [&](const StoredValueList::Value& value) {
-    return value.id > last || tables.TableOfString(value.id) == nullptr;
+  std::vector<StoredValueList::Value> values;
+  for (auto next = ids.begin(); next != ids.end();) {
+    const uint64_t end_id = list.Append(*next, kValuesAtOnce, values);
+    next = end_id == 0 ? ids.end() : std::lower_bound(next, ids.end(), end_id);
+  }
+  std::erase_if(values, [ids](const StoredValueList::Value& value) {
+    return !std::ranges::binary_search(ids, value.id);
   });
   return values;
 }
@@ -47,10 +86,10 @@ std::optional<UnixMs> ExpiryOfMost(const EvictionStep::Tables& tables, UnixMs no
   uint64_t expiring_bytes = 0;
   uint64_t lasting_bytes = 0;
   for (const EvictionStep::Key& key : tables.keys) {
-    if (key.expiry_ms == memtable::kNoExpiry) lasting_bytes += key.bytes;
+    if (key.expiry_ms == memtable::kNoExpiry) lasting_bytes += key.taken_bytes;
     if (key.expiry_ms <= now_ms) continue;
-    expiries.emplace_back(key.expiry_ms, key.bytes);
-    expiring_bytes += key.bytes;
+    expiries.emplace_back(key.expiry_ms, key.taken_bytes);
+    expiring_bytes += key.taken_bytes;
   }
   if (expiring_bytes < std::max(lasting_bytes, tables.bytes / 8)) return std::nullopt;
   const uint64_t awaited_bytes = std::min(tables.bytes / 2, expiring_bytes - expiring_bytes / 16);
@@ -66,26 +105,50 @@ std::optional<UnixMs> ExpiryOfMost(const EvictionStep::Tables& tables, UnixMs no
 
 struct EvictionStep::State {
   PieceTables::List tables;
-  std::vector<StoredValueList::Value> strings;  // Their ids ascend.
+  uint64_t values = 0;  // So many have pieces in these tables.
   std::vector<uint64_t> unnamed_ids;
   uint64_t erased_rows = 0;  // These leave nothing for the sweep.
 };
 
-uint64_t EvictionStep::KnownDeadBytes(const LiveTier& tier) {
-  const PieceTables::Totals totals = tier.database_->piece_family->tables().Sum();
-  return totals.bytes - totals.live_bytes;
+bool EvictionStep::IsInPieceTables(const LiveTier& tier, uint64_t value_id) {
+  const PieceTables& tables = tier.database_->piece_family->tables();
+  return value_id != 0 &&
+         (tables.TableOfString(value_id) != nullptr || tables.NextValue(value_id) == value_id);
 }
 
-uint64_t EvictionStep::PageBytes(const LiveTier& tier) {
-  double bytes = 0;
-  const auto all = tier.database_->piece_family->tables().All();
-  for (const PieceTables::Table& table : *all)
-    bytes += table->marks().ShareOfPages() * static_cast<double>(table->bytes());
-  return static_cast<uint64_t>(bytes);
+// The chosen bytes are equally far apart, so a value is found as often as its size warrants.
+EvictionStep::Tables EvictionStep::Sample(LiveTier& tier, SeededRandom& random) {
+  constexpr uint64_t kSampledBytes = 256;
+  const PieceTables& tables = tier.database_->piece_family->tables();
+  const uint64_t stride = tables.Sum().live_bytes / kSampledBytes + 1;
+  uint64_t until_next = random.Below(stride);
+  Tables sample;
+  BytesByValue chosen;
+  for (const auto all = tables.All(); const PieceTables::Table& table : *all) {
+    const uint64_t live_bytes = table->LiveBytes();
+    sample.bytes += table->bytes();
+    sample.dead_bytes += table->bytes() - live_bytes;
+    if (live_bytes <= until_next) {
+      until_next -= live_bytes;
+      continue;
+    }
+    table->marks().ForEachLiveValue([&](uint64_t value_id, double share) {
+      const uint64_t bytes = PartOfTable(*table, share);
+      for (; until_next < bytes; until_next += stride) chosen[value_id] += stride;
+      until_next -= bytes;
+    });
+  }
+  FindKeys(*tier.database_, chosen, sample);
+  sample.dead_bytes = std::min(sample.dead_bytes, sample.bytes);
+  return sample;
 }
 
-bool EvictionStep::IsSeparateString(const LiveTier& tier, uint64_t value_id) {
-  return value_id != 0 && tier.database_->piece_family->tables().TableOfString(value_id) != nullptr;
+uint64_t EvictionStep::Clock(const LiveTier& tier) {
+  return tier.database_->piece_family->tables().Clock();
+}
+
+bool EvictionStep::HasTablesBefore(LiveTier& tier, uint64_t clock) {
+  return tier.database_->piece_cleaner->HasTablesBefore(clock);
 }
 
 void EvictionStep::NoteDeletedRows(LiveTier& tier, uint64_t rows) {
@@ -94,15 +157,15 @@ void EvictionStep::NoteDeletedRows(LiveTier& tier, uint64_t rows) {
 
 EvictionStep::EvictionStep(LiveTier& tier)
     : database_(*tier.database_), state_(std::make_unique<State>()) {
-  HF_CHECK(!database_.compacts_piecewise.load() && !database_.sweep_debt.is_paused());
+  HF_CHECK(!database_.sweep_debt.is_paused());
   database_.sweep_debt.SetPaused(true);
 }
 
 // The credit lasts until a few further steps are due.
 EvictionStep::~EvictionStep() {
   constexpr uint64_t kCreditedSteps = 3;
-  if (!state_->strings.empty())
-    database_.sweep_debt.NoteEviction(kCreditedSteps * state_->strings.size(), state_->erased_rows);
+  if (state_->values > 0)
+    database_.sweep_debt.NoteEviction(kCreditedSteps * state_->values, state_->erased_rows);
   database_.sweep_debt.SetPaused(false);
 }
 
@@ -116,54 +179,36 @@ EvictionStep::Tables EvictionStep::TakeOldest(UnixMs now_ms) {
   state.tables = database_.piece_cleaner->TakeOldest(now_ms);
   if (state.tables.empty()) return {};
   Tables taken;
+  BytesByValue values;
   for (const PieceTables::Table& table : state.tables) {
-    taken.have_expired = taken.have_expired || table->expiry_ms() <= now_ms;
     taken.bytes += table->bytes();
     taken.dead_bytes += table->bytes() - table->LiveBytes();
+    table->marks().ForEachLiveValue(
+        [&](uint64_t value_id, double share) { values[value_id] += PartOfTable(*table, share); });
   }
-  state.strings =
-      ValuesBetween(database_, state.tables.front()->first(), state.tables.back()->last());
-  const std::vector<ValueSweep::Verdict> verdicts = ValueSweep(database_).Examine(state.strings);
-  HF_CHECK(verdicts.size() == state.strings.size());
-  const RowStore rows(database_);
-  for (size_t i = 0; i < verdicts.size(); ++i) {
-    if (!verdicts[i].is_known) continue;
-    const uint64_t value_id = state.strings[i].id;
-    uint64_t bytes = 0;
-    for (const ListedPiece& chunk : database_.piece_family->tables().ChunksOfString(value_id))
-      bytes += chunk.bytes;
-    if (!verdicts[i].is_named()) {
-      state.unnamed_ids.push_back(value_id);
-      taken.dead_bytes += bytes;
-    } else if (std::optional<Key> key = KeyOfNamer(rows, verdicts[i].place)) {
-      key->expiry_ms = verdicts[i].expiry_ms;
-      key->value_id = value_id;
-      key->bytes = bytes;
-      taken.keys.push_back(*std::move(key));
-    }
-  }
+  state.values = values.size();
+  state.unnamed_ids = FindKeys(database_, values, taken);
   const UnixMs expiry_ms = ExpiryOfMost(taken, now_ms).value_or(INT64_MAX);
   for (const PieceTables::Table& table : state.tables) table->SetExpiry(expiry_ms);
   return taken;
 }
 
-Status EvictionStep::FreeStrings(std::span<const uint64_t> deleted_ids,
-                                 const LiveTier::IsHeld& is_referenced) {
-  HF_CHECK(!state_->tables.empty() && std::ranges::is_sorted(deleted_ids));
-  std::vector<StoredValueList::Value> suspects = state_->strings;
-  std::erase_if(suspects, [&](const StoredValueList::Value& value) {
-    return !std::ranges::binary_search(deleted_ids, value.id) &&
-           !std::ranges::binary_search(state_->unnamed_ids, value.id);
-  });
-  HF_TRY_STATUS(ValueSweep(database_).FreeUnnamed(std::move(suspects), is_referenced));
+Status EvictionStep::FreeValues(std::span<const uint64_t> deleted_ids,
+                                const LiveTier::IsHeld& is_referenced) {
+  std::vector<uint64_t> ids = state_->unnamed_ids;
+  ids.insert(ids.end(), deleted_ids.begin(), deleted_ids.end());
+  std::ranges::sort(ids);
+  HF_TRY_STATUS(ValueSweep(database_).FreeUnnamed(ValuesWithIds(database_, ids), is_referenced));
   state_->erased_rows += deleted_ids.size();
   return {};
 }
 
-Result<uint64_t> EvictionStep::Rewrite() {
+Result<uint64_t> EvictionStep::Rewrite(bool is_strict) {
+  using Effort = PieceCleaner::Effort;
   const PieceTables::List& tables = state_->tables;
   HF_CHECK(!tables.empty());
-  return database_.piece_cleaner->CleanBetween(tables.front()->first(), tables.back()->last());
+  return database_.piece_cleaner->CleanBetween(tables.front()->first(), tables.back()->last(),
+                                               is_strict ? Effort::kRoom : Effort::kSteady);
 }
 
 }  // namespace holdfast::snapshot

@@ -1,9 +1,9 @@
-// The tier's part of one step in which a full cache evicts keys and frees their space. The step
-// takes the oldest piece tables and lists the keys of their separate strings. The caller deletes
-// some of these keys. The step then frees their strings, and rewrites the tables without them.
+// The part of a step that frees space in the piece tables. It takes the oldest tables and lists the
+// keys of their values. A cache deletes some of these keys. The step then frees the values that
+// have no key, and rewrites the tables without them.
 //
-// There is one object at a time, and no RangeCleaner::Pass beside it. One thread uses it, and
-// holds no lock. Errors are those of LiveTier, and the tier keeps its contents after one.
+// There is one object at a time. One thread uses it, and holds no lock. Errors are those of
+// LiveTier, and the tier keeps its contents after one.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "holdfast/random.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
 
@@ -24,21 +25,22 @@ class EvictionStep {
     std::string name;
     UnixMs expiry_ms = 0;
     uint64_t value_id = 0;
-    uint64_t bytes = 0;  // Its string takes so much on disk.
+    uint64_t bytes = 0;        // Its value takes so much on disk.
+    uint64_t taken_bytes = 0;  // It stands for so much of the tables.
   };
   struct Tables {
-    uint64_t bytes = 0;         // It is 0 if no table has strings.
-    uint64_t dead_bytes = 0;    // No row names these.
-    bool have_expired = false;  // They were taken because most of their keys have expired.
+    uint64_t bytes = 0;       // It is 0 if there is no table.
+    uint64_t dead_bytes = 0;  // No row names these.
     std::vector<Key> keys = {};
   };
 
-  // These four need no step, and any thread may call them. The first returns the size of the
-  // pieces and strings that the sweeps have found to be dead.
-  static uint64_t KnownDeadBytes(const LiveTier& tier);
-  // The pages of large values take so much, also in tables that they share with separate strings.
-  static uint64_t PageBytes(const LiveTier& tier);
-  static bool IsSeparateString(const LiveTier& tier, uint64_t value_id);
+  // These functions need no step, and any thread may call them.
+  static bool IsInPieceTables(const LiveTier& tier, uint64_t value_id);
+  // Describes all tables by a sample, in which each byte without a mark has the same chance.
+  static Tables Sample(LiveTier& tier, SeededRandom& random);
+  // A pass that began at this clock is over when no earlier table is left to take.
+  static uint64_t Clock(const LiveTier& tier);
+  static bool HasTablesBefore(LiveTier& tier, uint64_t clock);
   // The caller has deleted so many keys whose values lie in their rows.
   static void NoteDeletedRows(LiveTier& tier, uint64_t rows);
 
@@ -51,14 +53,16 @@ class EvictionStep {
   // such job is worthwhile.
   Result<bool> CleanWithoutDeleting();
   // Chooses the tables, and moves them to the end of the queue. Keys that cannot be read are left
-  // out. Call it once, before the next two. The tables return to the front of the queue when most
-  // of their keys have expired.
+  // out. The tables return to the front of the queue when most of their keys have expired. Call it
+  // at most once.
   Tables TakeOldest(UnixMs now_ms);
-  // Frees the strings of the deleted keys, and those that were dead before. The deletions must have
-  // landed. It fails with kBusy while a snapshot links the tables, and can then be repeated.
-  Status FreeStrings(std::span<const uint64_t> deleted_ids, const LiveTier::IsHeld& is_referenced);
-  // Rewrites the tables if at least an eighth of their bytes is dead, and returns those bytes or 0.
-  Result<uint64_t> Rewrite();
+  // Frees the values of the deleted keys, and those in the tables that were dead before. The
+  // deletions must have landed. It fails with kBusy while a snapshot links the tables, and can then
+  // be repeated.
+  Status FreeValues(std::span<const uint64_t> deleted_ids, const LiveTier::IsHeld& is_referenced);
+  // Rewrites the taken tables if an eighth of their bytes is dead, and returns those bytes or 0.
+  // If it `is_strict`, 3% are enough, and so is a better compression.
+  Result<uint64_t> Rewrite(bool is_strict);
 
  private:
   struct State;

@@ -262,8 +262,6 @@ Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHe
   return ValueSweep(*database_).SweepValues(from, at_most, is_referenced);
 }
 
-void LiveTier::NoteSweepOfAll(uint64_t values) { database_->sweep_debt.NoteSweepOfAll(values); }
-
 void LiveTier::SetSpilling(bool spilling) { database_->spilling.store(spilling); }
 
 void LiveTier::SetMemoryLimit(uint64_t bytes) {
@@ -392,7 +390,6 @@ LiveTierLayout LiveTier::Layout() const {
     layout.row_bytes = tables->all.bytes;
     layout.raw_row_bytes = tables->all.contents.raw_bytes;
     layout.bottom_rows = tables->bottom.contents.entries;
-    layout.bottom_row_bytes = tables->bottom.bytes;
   }
   layout.erased_long_value_bytes =
       std::min(layout.long_value_bytes, database_->full_compaction->dead_bytes(kChunks));
@@ -404,11 +401,9 @@ LiveTierLayout LiveTier::Layout() const {
   layout.largest_table_bytes = std::max(layout.largest_table_bytes, pieces.largest_bytes);
   layout.compacting_bytes += database_->piece_family->rewriting_bytes();
   const uint64_t unmerged_piece_bytes = std::min(piece_bytes, pieces.unsettled_bytes);
-  const uint64_t left_bytes = std::min(piece_bytes - unmerged_piece_bytes, pieces.tolerated_bytes);
-  // The next compaction can free what the last one has postponed.
-  const uint64_t postponed = std::min(left_bytes, database_->piece_cleaner->postponed_bytes());
-  layout.unmerged_bytes += unmerged_piece_bytes + postponed;
-  layout.tolerated_bytes = left_bytes - postponed;
+  layout.unmerged_bytes += unmerged_piece_bytes;
+  layout.tolerated_bytes = std::min(piece_bytes - unmerged_piece_bytes, pieces.tolerated_bytes);
+  layout.dead_piece_bytes = std::min(piece_bytes, pieces.bytes - pieces.live_bytes);
   // The files include the tables that the running compactions have finished.
   const uint64_t needed_bytes = layout.bytes - layout.spill_bytes + layout.compacting_bytes;
   layout.obsolete_bytes = file_bytes - std::min(file_bytes, needed_bytes);

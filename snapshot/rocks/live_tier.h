@@ -151,8 +151,6 @@ class LiveTier {
   // on, 0: done.
   using IsHeld = std::function<bool(uint64_t value_id)>;
   Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced);
-  // The caller has had all values checked, which were about so many.
-  void NoteSweepOfAll(uint64_t values);
   // How many values were freed so far.
   uint64_t ValuesFreed() const;
   // See PieceStore::Releases.

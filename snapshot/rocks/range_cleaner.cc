@@ -14,8 +14,6 @@
 #include "snapshot/compaction/key_ranges.h"
 #include "snapshot/compaction/level_zero_merger.h"
 #include "snapshot/env/table_catalog.h"
-#include "snapshot/pieces/piece_cleaner.h"
-#include "snapshot/rocks/eviction_step.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
@@ -162,56 +160,68 @@ Status RangeCleaner::ServeRequest(const Hooks& hooks) {
   if (!request_) {
     const std::optional<size_t> family = RequestedFamily();
     if (!family) return {};
-    const uint64_t dead_bytes = database_.full_compaction->dead_bytes(*family);
-    HF_TRY_STATUS(DrainAll(*family, database_.db->GetLatestSequenceNumber(), hooks));
+    request_ = HF_TRY(BeginRequest(*family, hooks));
     // The request may be for a better compression, which merged rows need too.
-    Walk walk{.family = *family, .level_of = BottomUnlessMerged(database_, *family)};
-    if (*family == kRows) walk.level_of = [](const KeyRange&) { return kBottomLevel; };
-    request_ = Request{.walk = std::move(walk), .dead_bytes = dead_bytes};
+    if (*family == kRows) request_->walk.level_of = [](const KeyRange&) { return kBottomLevel; };
   }
-  if (HF_TRY(MergeNext(request_->walk, hooks))) return {};
-  database_.full_compaction->NoteMerged(request_->walk.family, request_->dead_bytes);
+  if (HF_TRY(Continue(*request_, hooks))) return {};
   database_.full_compaction->ForgetDeferred(request_->walk.family);
   request_.reset();
   return {};
 }
 
-// If the disk is too full for the flush, merging the existing tables may make room for it.
-Status RangeCleaner::MergeAll(const Pass&, const Hooks& hooks, bool tolerates_dead) {
-  HF_CHECK(database_.compacts_piecewise.load());
-  Status flushed = Flush();
-  if (!flushed && flushed.error().code != ErrorCode::kNoSpace) return flushed;
-  if (request_ && request_->dead_bytes > 0) request_.reset();
-  refuted_dead_bytes_ = {};
-  const uint64_t last_sequence = database_.db->GetLatestSequenceNumber();
-  std::array<uint64_t, kFamilies> dead_bytes{};
-  for (size_t family = 0; family < kFamilies; ++family)
-    dead_bytes[family] = database_.full_compaction->dead_bytes(family);
-  for (size_t family = 0; family < kFamilies; ++family) {
-    HF_TRY_STATUS(DrainAll(family, last_sequence, hooks));
-    for (Walk walk{.family = family, .level_of = BottomUnlessMerged(database_, family)};
-         HF_TRY(MergeNext(walk, hooks));)
-      HF_TRY_STATUS(KeepUp(hooks));
-    database_.full_compaction->NoteMerged(family, dead_bytes[family]);
-  }
-  const auto after_job = [&]() -> Status {
-    if (hooks.after_job) HF_TRY_STATUS(hooks.after_job());
-    HF_TRY_STATUS(KeepUp(hooks));
-    HF_TRY(RoomForJob(hooks, tier_.Layout().largest_table_bytes));
-    return {};
-  };
-  using Effort = PieceCleaner::Effort;
-  const uint64_t tier_bytes = tier_.Layout().bytes;
-  const uint64_t live_bytes =
-      tier_bytes - std::min(tier_bytes, EvictionStep::KnownDeadBytes(tier_));
-  HF_TRY_STATUS(
-      database_.piece_cleaner->Run(tolerates_dead ? Effort::kSteady : Effort::kRoom, after_job,
-                                   hooks.postponable ? hooks.postponable(live_bytes) : 0));
-  return flushed;
+// New keys of most families sort last, so a walk without an end would follow the writers.
+Result<RangeCleaner::Request> RangeCleaner::BeginRequest(size_t family, const Hooks& hooks) {
+  if (auto damage = tier_.Damage()) return std::unexpected(*std::move(damage));
+  const uint64_t dead_bytes = database_.full_compaction->dead_bytes(family);
+  HF_TRY_STATUS(DrainAll(family, database_.db->GetLatestSequenceNumber(), hooks));
+  const FamilyTables tables = TablesOfFamily(database_, family);
+  const std::vector<KeyRange> ranges = RangesOf(tables);
+  return Request{.walk = {.family = family,
+                          .level_of = BottomUnlessMerged(database_, family),
+                          .end = ranges.empty() ? std::string() : ranges.back().last_key + '\0'},
+                 .dead_bytes = dead_bytes};
 }
 
+// Returns false when the request is complete.
+Result<bool> RangeCleaner::Continue(Request& request, const Hooks& hooks) {
+  if (HF_TRY(MergeNext(request.walk, hooks))) return true;
+  database_.full_compaction->NoteMerged(request.walk.family, request.dead_bytes);
+  return false;
+}
+
+// A request of the tier would count the same dead bytes as merged once more.
+Result<bool> RangeCleaner::MergeOthers(const Hooks& hooks) {
+  static_assert(kRows == 0);
+  while (!others_ || !HF_TRY(Continue(*others_, hooks))) {
+    if (others_) others_->dead_bytes = 0;
+    const size_t family = (others_ ? others_->walk.family : kRows) + 1;
+    if (family == kFamilies) {
+      others_.reset();
+      return false;
+    }
+    if (request_ && request_->walk.family == family) request_.reset();
+    refuted_dead_bytes_[family] = 0;
+    others_ = HF_TRY(BeginRequest(family, hooks));
+  }
+  return true;
+}
+
+void RangeCleaner::BeginRows() {
+  if (request_ && request_->walk.family == kRows && request_->dead_bytes > 0) request_.reset();
+  refuted_dead_bytes_[kRows] = 0;
+  dead_row_bytes_ = database_.full_compaction->dead_bytes(kRows);
+}
+
+void RangeCleaner::EndRows() {
+  database_.full_compaction->NoteMerged(kRows, std::exchange(dead_row_bytes_, 0));
+}
+
+// If the disk is too full for the flush, merging the existing tables may make room for it.
 Status RangeCleaner::DrainRows(const Hooks& hooks) {
-  HF_TRY_STATUS(Flush());
+  if (auto damage = tier_.Damage()) return std::unexpected(*std::move(damage));
+  const Status flushed = tier_.Flush();
+  if (!flushed && flushed.error().code != ErrorCode::kNoSpace) return flushed;
   return DrainAll(kRows, database_.db->GetLatestSequenceNumber(), hooks);
 }
 
@@ -241,11 +251,6 @@ std::vector<RangeCleaner::RowRange> RangeCleaner::RowRanges(uint64_t range_bytes
   if (ranges.empty()) return {{.end = std::nullopt, .bytes = tables.size}};
   ranges.back().end.reset();
   return ranges;
-}
-
-Status RangeCleaner::Flush() {
-  if (auto damage = tier_.Damage()) return std::unexpected(*std::move(damage));
-  return tier_.Flush();
 }
 
 // Afterwards, level 0 has no write up to `last_sequence`, and the ranges are small.

@@ -40,9 +40,6 @@ class RangeCleaner {
     // them, and returns how many bytes may be written. Without it, every job is assumed to fit.
     std::function<Result<uint64_t>(uint64_t wanted_bytes)> room = nullptr;
     std::function<Status()> after_job = nullptr;  // An error ends the work.
-    // It gets the size of the tier without its dead pieces, and returns how many dead bytes
-    // MergeAll may leave for the next pass.
-    std::function<uint64_t(uint64_t live_bytes)> postponable = nullptr;
   };
   // A range begins where the previous one ends. The last one has no end.
   struct RowRange {
@@ -70,13 +67,19 @@ class RangeCleaner {
   Status KeepUp(const Hooks& hooks);
 
   // The next three try each job even if it may not fit, because it can write far less than it
-  // reads. This one merges all that has landed into the bottom level, and then cleans the piece
-  // tables. If it `tolerates_dead`, it leaves more dead pieces, and rewrites far fewer live ones.
-  Status MergeAll(const Pass& pass, const Hooks& hooks, bool tolerates_dead = false);
+  // reads.
+  //
   // Divides all rows that have landed among the ranges, and splits the large ranges.
   Status DrainRows(const Hooks& hooks);
   // Merges the ranges that have rows from `from` to `end`. Returns the bytes that this has freed.
   Result<uint64_t> MergeRows(RowPosition from, std::optional<RowPosition> end, const Hooks& hooks);
+  // Runs the next job of a walk that merges all other families into the bottom level. It returns
+  // false at the end of the last one, and the next call begins a new walk.
+  Result<bool> MergeOthers(const Hooks& hooks);
+  void RestartOthers() { others_.reset(); }
+  // Between these two calls, the caller merges all rows.
+  void BeginRows();
+  void EndRows();
 
   std::vector<RowRange> RowRanges(uint64_t range_bytes) const;
 
@@ -97,7 +100,7 @@ class RangeCleaner {
     std::optional<std::string> end = std::nullopt;
     uint64_t merged_bytes = 0;
   };
-  // The tier has asked for this compaction of a whole family, which had so many dead bytes.
+  // This is a compaction of a whole family, which had so many dead bytes.
   struct Request {
     Walk walk;
     uint64_t dead_bytes = 0;
@@ -107,7 +110,8 @@ class RangeCleaner {
   std::optional<size_t> RequestedFamily() const;
   Status Upkeep(const Hooks& hooks);
   Status ServeRequest(const Hooks& hooks);
-  Status Flush();
+  Result<Request> BeginRequest(size_t family, const Hooks& hooks);
+  Result<bool> Continue(Request& request, const Hooks& hooks);
   Status DrainAll(size_t family, uint64_t last_sequence, const Hooks& hooks);
   Status Drain(size_t family, bool merges_next, const Hooks& hooks);
   Result<bool> MergeUpperLevels(size_t family, const Hooks& hooks);
@@ -119,7 +123,9 @@ class RangeCleaner {
 
   LiveTier& tier_;
   TierDatabase& database_;
-  std::optional<Request> request_;
+  std::optional<Request> request_;  // The tier has asked for it.
+  std::optional<Request> others_;
+  uint64_t dead_row_bytes_ = 0;  // This was the estimate at BeginRows.
   // A job that relied on this estimate has filled the disk.
   std::array<uint64_t, kFamilies> refuted_dead_bytes_ = {};
   std::chrono::steady_clock::time_point next_upkeep_;

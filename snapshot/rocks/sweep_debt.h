@@ -25,12 +25,6 @@ class SweepDebt {
   // So many of the next erased rows are known to leave no value behind.
   void ExcuseRows(uint64_t rows) { excused_rows_.fetch_add(rows); }
   void NoteDroppedSpace() { has_dropped_space_.store(true); }
-  // Such a sweep pays the debt so far. Another one follows when a part of the disk has been
-  // written, so its checks also pay for the next new values.
-  void NoteSweepOfAll(uint64_t checks) {
-    has_swept_all_.store(checks > 0);
-    new_credit_.store(checks);
-  }
   // Evictions check the oldest strings as new values arrive, which pays for so many of the next
   // ones. The rows that they have just erased leave no value behind.
   void NoteEviction(uint64_t new_values, uint64_t erased_rows) {
@@ -52,7 +46,6 @@ class SweepDebt {
       credit_ = credit;
       urgent_ = 0;
     }
-    if (has_swept_all_.exchange(false) && other_ < kAllValues) other_ = 0;
   }
   // These checks keep up with new values, so the disk fills if they fall behind.
   uint64_t urgent() const { return urgent_; }
@@ -76,7 +69,6 @@ class SweepDebt {
   std::atomic<uint64_t> new_credit_{0};
   std::atomic<uint64_t> excused_rows_{0};
   std::atomic<bool> has_dropped_space_{false};
-  std::atomic<bool> has_swept_all_{false};
   std::atomic<bool> is_paused_{false};
   uint64_t credit_ = 0;
   uint64_t urgent_ = 0;

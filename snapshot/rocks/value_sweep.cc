@@ -99,8 +99,7 @@ std::vector<ValueSweep::Verdict> ValueSweep::Examine(
         database_.errors->Note(row->error());
         verdicts[i].is_known = false;
       } else if (**row && (**row)->header.value_id == values[i].id) {
-        verdicts[i].place = hint.substr(sizeof(uint64_t));
-        verdicts[i].expiry_ms = (**row)->header.expiry_ms;
+        verdicts[i].rows.push_back({hint.substr(sizeof(uint64_t)), (**row)->header});
       } else {
         verdicts[i].stale_hints.push_back(hint);
       }

@@ -28,12 +28,16 @@ class ValueSweep {
     std::vector<std::string> stale_hints;  // These entries of `references` have no such row.
   };
   struct Verdict {
-    bool is_known = true;  // It is false if a hint or a row could not be read.
-    std::string place;     // A row at this place names the value. It is empty if none does.
-    UnixMs expiry_ms = 0;  // This is from that row.
+    struct Row {
+      std::string place;
+      ColdHeader header;
+    };
+
+    bool is_known = true;   // It is false if a hint or a row could not be read.
+    std::vector<Row> rows;  // These name the value.
     std::vector<std::string> stale_hints;
 
-    bool is_named() const { return !place.empty(); }
+    bool is_named() const { return !rows.empty(); }
   };
 
   explicit ValueSweep(TierDatabase& database) : database_(database), rows_(database) {}

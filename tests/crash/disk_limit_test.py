@@ -76,21 +76,31 @@ def case_restart(binary, folder):
             expect("the cache stays filled", client.must("DBSIZE") * 8000 > 0.4 * LIMIT)
 
 
-def case_first_round_after_a_restart(binary, folder):
-    """It knows the live data from the tier. With 81% of the limit, no round is due by itself.
-    The values exceed 1 MiB, because shorter ones would be evicted in steps."""
-    with start(binary, folder, DROPS, limit=0) as server:
-        with server.connect(timeout_s=60) as client:
-            for n in range(25):
-                client.must("SET", n, os.urandom(1_080_000))
-            client.must("COMPACT")
-        for limit, drops in (3 * LIMIT // 2, False), (LIMIT, True):
-            server.kill()
-            with server.start().connect(timeout_s=60) as client:
-                client.must("CONFIG", "SET", "max-disk", limit)
-                client.must("COMPACT")
-                expect("keys are dropped only above three quarters of the limit",
-                       (client.must("DBSIZE") < 25) == drops)
+def case_large_strings(binary, folder):
+    cache(binary, folder, lambda n: ("SET", "key%d" % n, os.urandom(1_100_000)), 1_100_000)
+
+
+def case_overwritten_large_strings_cost_no_key(binary, folder):
+    with start(binary, folder, DROPS) as server, server.connect(timeout_s=PATIENCE_S) as client:
+        refused = write(client, lambda n: ("SET", n * 7 % 12, os.urandom(1_300_000)), 1_300_000,
+                        3 * LIMIT)
+        expect("no write is refused", refused == 0)
+        expect("every key is kept", field(client, "evicted_keys") == 0)
+
+
+def case_a_pause_costs_no_keys(binary, folder):
+    """The pause begins while a step is due, because the limit has just been lowered a little."""
+    with start(binary, folder, DROPS) as server, server.connect(timeout_s=PATIENCE_S) as client:
+        write(client, new_string, 8000, LIMIT)
+        client.pipeline([("CLIENT", "PAUSE", 600_000, "WRITE"),
+                         ("CONFIG", "SET", "max-disk", LIMIT * 9 // 10)])
+        let_run(server, 0.5)
+        keys = client.must("DBSIZE")
+        client.must("COMPACT")
+        expect("no key is deleted during the pause", client.must("DBSIZE") == keys)
+        client.must("CLIENT", "UNPAUSE")
+        expect("no write is refused", write(client, new_string, 8000, LIMIT // 8, 1_000_000) == 0)
+        expect("the cache stays full", client.must("DBSIZE") * 8000 > 0.68 * LIMIT * 9 // 10)
 
 
 def case_lowered_limit(binary, folder):
@@ -172,8 +182,8 @@ def case_keys_that_turn_cold_later(binary, folder):
             client.pipeline([new_string(n) for n in range(1500)])
             save(client)
             client.must("CONFIG", "SET", "max-disk", 6 * MEGABYTE)
-            eventually("a round drops nothing", lambda: " 0 cold keys were" in server.output())
-            let_run(server, 2.5)  # A second round finds nothing either, and must not be the last.
+            eventually("writes are refused", lambda: client.command("SET", "a", "b") != "OK", 60)
+            let_run(server, 2.5)  # A second pass finds nothing either, and must not be the last.
             client.must("CONFIG", "SET", "maxmemory", "3mb")
             eventually("writes go on", lambda: client.command("SET", "a", "b") == "OK", 60)
 
@@ -188,8 +198,10 @@ def case_a_replica_leaves_the_deletions_to_its_primary(binary, folder):
             for _ in range(2):
                 client.must("COMPACT")
             expect("the replica keeps all keys", client.must("DBSIZE") == 1500)
+            writer.pipeline([new_string(1500), ("DEL", "key0", "key1")])
+            eventually("the limit does not stop it", lambda: client.must("DBSIZE") == 1499, 60)
             client.must("CONFIG", "SET", "replica-ignore-maxmemory", "no")
-            eventually("it drops keys on request", lambda: client.must("DBSIZE") < 1500)
+            eventually("it drops keys on request", lambda: client.must("DBSIZE") < 1499)
 
 
 def case_log_without_a_tier(binary, folder):

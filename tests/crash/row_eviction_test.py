@@ -57,10 +57,8 @@ def present(store, keys):
     return found
 
 
-def expect_only_steps(store):
-    log = store.server.output(MEGABYTE)
-    expect("steps have deleted keys, and no round has",
-           STEPS_REPORT in log and "cold keys were deleted\n" not in log)
+def expect_steps(store):
+    expect("steps have deleted keys", STEPS_REPORT in store.server.output(MEGABYTE))
 
 
 class Stream:
@@ -98,7 +96,7 @@ def stay_within_the_bound(options, limit):
         # The preallocated space ahead of the AOF does not count for max-disk.
         expect("the files took %.1f%% of max-disk" % (100 * peak[0] / limit),
                limit * 0.85 < peak[0] <= limit * 1.03 + limit / 128)
-        expect_only_steps(store)
+        expect_steps(store)
         expect("the cache stays full", store.must("DBSIZE") * VALUE_BYTES > 0.68 * limit)
         eventually("the idle cache fits its limit", lambda: store.field("disk_bytes") <= limit,
                    PATIENCE_S)
@@ -126,7 +124,7 @@ def keep_keys_in_use(options, folder, prefix, *flags):
         # About 3% of the keys share their slot in the history of uses with another key.
         kept = len(present(store, used))
         expect("%d of %d used keys are left" % (kept, len(used)), kept > 0.95 * len(used))
-        expect_only_steps(store)
+        expect_steps(store)
 
 
 def case_keys_in_use_stay(options, folder):
@@ -151,7 +149,7 @@ def case_a_hash_tag_loses_no_more_than_its_share(options, folder):
 def case_all_keys_have_one_hash_tag(options, folder):
     with Store(options, folder, *CACHE) as store:
         Stream(store, prefix=b"{tag}").write(2)
-        expect_only_steps(store)
+        expect_steps(store)
         expect("a pass counts as a compaction", store.field("compactions") > 0)
         expect("the cache stays full", store.must("DBSIZE") > 0.65 * KEYS_OF_LIMIT)
 

@@ -74,7 +74,6 @@ class Stream:
 
 
 def expect_nearly_full(store):
-    """A round would delete keys down to 60% of the limit."""
     keys = store.must("DBSIZE")
     expect("the cache has only %d of %d keys" % (keys, KEYS_OF_LIMIT), keys > 0.68 * KEYS_OF_LIMIT)
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/keyspace/locked_shards.h"
@@ -29,9 +30,11 @@ uint64_t BytesOfPartlyCold(const memtable::Entry& entry) {
          memtable::ColdBytes(entry.object()->second);
 }
 
-uint64_t StringIdOf(const snapshot::ColdHeader& header) {
-  const bool may_be_separate = !header.paged && (IsPlainBytes(header.type) || header.separate_run);
-  return may_be_separate ? header.value_id : 0;
+uint64_t ValueIdOfPartlyCold(const memtable::Entry& entry) {
+  if (const CountedBlock* reference = entry.reference())
+    return memtable::ReferenceIn(*reference).value_id;
+  const memtable::TreeHold* hold = entry.object()->pages.hold().get();
+  return hold != nullptr ? hold->value()->id() : 0;
 }
 
 // The counts of a shard do not say whether its partly cold keys are those that have a TTL.
@@ -69,12 +72,19 @@ bool DiskCandidates::MayExist(Core& core) {
   return false;
 }
 
+bool DiskCandidates::IsPermitted() {
+  writer_.thread.BeginTurn();
+  const bool is_permitted = !IsExcluded() && writer_.remover.MayDrop();
+  writer_.thread.EndTurn();
+  return is_permitted;
+}
+
 bool DiskCandidates::Begin(uint64_t live_bytes) {
   constexpr uint64_t kLargestPartOfKey = 8;
   HF_CHECK(most_key_bytes_ == 0);
   // A sparse bitmap is counted before compression, and can be far larger than the whole tier.
   most_key_bytes_ = live_bytes / kLargestPartOfKey + 1;
-  if (!MayExist(writer_.thread.core) || !AwaitPermission()) return false;
+  if (!AwaitPermission()) return false;
   policy_ = writer_.thread.batch.rules().policy;
   rule_ = writer_.thread.batch.access_rule();
   now_ms_ = writer_.thread.batch.now_ms();
@@ -115,8 +125,7 @@ Result<bool> DiskCandidates::ListRows(const Part& part, const Visitor& visitor) 
     after_rows = key.order + 1;
     ++listed_rows_;
     listed_value_bytes_ += header.payload_bytes;
-    rows.push_back({space, std::string(key.name), header.expiry_ms, disk_bytes, StringIdOf(header),
-                    header.value_id == 0});
+    rows.push_back({space, std::string(key.name), header.expiry_ms, disk_bytes, header.value_id});
   };
   for (memtable::KeyOrder next = from; next < end; rows.clear()) {
     const auto listed = tier_.live_tier().ListSizes(space, next, end, kKeysPerDropStep, take);
@@ -124,7 +133,7 @@ Result<bool> DiskCandidates::ListRows(const Part& part, const Visitor& visitor) 
     next = listed.value_or(rows.empty() ? end : after_rows);
     locks.LockOne(shard);
     for (Key& row : rows) {
-      if (RankRow(shard, row)) visitor.take(std::move(row));
+      if (RankRow(shard, row, /*ranks_partly_cold=*/false)) visitor.take(std::move(row));
     }
     locks.Release();
     if (!HF_TRY(visitor.go_on(rows.size()))) return false;
@@ -144,8 +153,7 @@ Result<bool> DiskCandidates::ListMemory(const Part& part, const Visitor& visitor
     next = shard.table(database)->Scan(next, kKeysPerDropStep, [&](const memtable::Entry& entry) {
       if (!KeyRemover::IsPartlyCold(entry) || entry.order() >= part.end) return;
       Key key{keyspace_.space(database), std::string(entry.key()), entry.expiry_ms(),
-              BytesOfPartlyCold(entry)};
-      key.is_reference = entry.reference() != nullptr;
+              BytesOfPartlyCold(entry), ValueIdOfPartlyCold(entry)};
       SetWorth(shard, key, entry.order(), &entry);
       visitor.take(std::move(key));
     });
@@ -165,18 +173,21 @@ void DiskCandidates::Rank(Key& key) {
   keyspace::Shard& shard = *keyspace_.Handle(0, key.name).shard;
   keyspace::LockedShards locks(keyspace_);
   locks.LockOne(shard);
-  RankRow(shard, key);
+  RankRow(shard, key, /*ranks_partly_cold=*/true);
 }
 
 // Returns false if the row does not stand for a key: that was deleted, or ListMemory shows it.
-bool DiskCandidates::RankRow(const keyspace::Shard& shard, Key& key) const {
+bool DiskCandidates::RankRow(const keyspace::Shard& shard, Key& key, bool ranks_partly_cold) const {
   const int database = keyspace_.DatabaseOf(key.space);
   if (database < 0) return false;
   const memtable::Table* table = shard.table(database);
   const memtable::KeyRef ref = memtable::MakeKeyRef(keyspace_.seed(), key.name);
   const memtable::Entry* entry = table != nullptr ? table->Find(ref) : nullptr;
-  if (entry != nullptr && (entry->Has(memtable::kTombstone) || KeyRemover::IsPartlyCold(*entry)))
-    return false;
+  if (entry != nullptr && entry->Has(memtable::kTombstone)) return false;
+  if (entry != nullptr && KeyRemover::IsPartlyCold(*entry)) {
+    if (!ranks_partly_cold) return false;
+    key.expiry_ms = entry->expiry_ms();
+  }
   SetWorth(shard, key, ref.order(), entry);
   return true;
 }
@@ -238,7 +249,7 @@ bool DiskCandidates::DeleteBatch(std::span<const Key> keys,
   constexpr size_t kDeletionsPerCommit = 32;
   for (size_t attempts = 0; const Key& key : keys) {
     HF_CHECK(key.worth.has_value());
-    if (attempts++ % kDeletionsPerCommit == 0 || !writer_.remover.MayDrop()) {
+    if (attempts++ % kDeletionsPerCommit == 0 || IsExcluded() || !writer_.remover.MayDrop()) {
       writer_.thread.EndTurn();
       if (!AwaitPermission()) return false;
     }
@@ -248,24 +259,33 @@ bool DiskCandidates::DeleteBatch(std::span<const Key> keys,
             ? writer_.remover.DeleteExpiredIn(key.space, key.name) == ExpiryResult::kDeleted
             : writer_.remover.DropCold(key.space, key.name);
     if (!deleted) continue;
-    if (key.is_in_row) tier_.NoteDroppedRow(key.bytes);
+    if (key.value_id == 0) tier_.NoteDroppedRow(key.bytes);
     if (!note_deleted(key)) return false;
   }
   return true;
 }
 
-// Begins a turn in which keys may be deleted. A pause or the log may forbid that for a while, and a
-// full volume admits deletions only once a second. All waits together are limited, because only the
-// compaction that follows frees any space.
+// A replica that lacked a key would compute wrong values from its primary's next changes to it.
+bool DiskCandidates::IsExcluded() {
+  ThreadState& thread = writer_.thread;
+  return thread.batch.paused() || !thread.role.TryLead() ||
+         (thread.core.write_verdict().HasPrimary() &&
+          thread.core.config().Bool("replica-ignore-maxmemory"));
+}
+
+// Begins a turn in which keys may be deleted. It waits only for the log, because a full volume
+// admits deletions once a second. All waits together are limited, because only the merge that
+// follows frees any space.
 bool DiskCandidates::AwaitPermission() {
-  constexpr int kMostPauses = 1000;
+  constexpr int kMostPauses = 400;
   constexpr std::chrono::milliseconds kPause{5};
   while (!has_given_up_) {
     writer_.thread.BeginTurn();
-    if (writer_.remover.MayDrop()) return true;
-    has_given_up_ = !writer_.thread.role.TryLead() || ++pauses_ > kMostPauses;
+    const bool is_excluded = IsExcluded();
+    if (!is_excluded && writer_.remover.MayDrop()) return true;
+    has_given_up_ = is_excluded || ++pauses_ > kMostPauses;
     writer_.thread.EndTurn();
-    std::this_thread::sleep_for(kPause);
+    if (!has_given_up_) std::this_thread::sleep_for(kPause);
   }
   return false;
 }

@@ -33,10 +33,8 @@ class DiskCandidates {
     keyspace::SpaceId space = 0;
     std::string name;
     UnixMs expiry_ms = memtable::kNoExpiry;
-    uint64_t bytes = 0;         // The key takes about so much on disk.
-    uint64_t string_id = 0;     // It is set for a wholly cold string that may be a separate one.
-    bool is_in_row = false;     // The key's row holds its whole value.
-    bool is_reference = false;  // Memory has only a reference to the key's string.
+    uint64_t bytes = 0;                          // The key takes about so much on disk.
+    uint64_t value_id = 0;                       // It is 0 if the row holds the whole value.
     std::optional<double> worth = std::nullopt;  // It is null if the key may not be deleted.
 
     bool HasExpiredAt(UnixMs now_ms) const {
@@ -53,8 +51,12 @@ class DiskCandidates {
 
   // Whether the store may have keys that can be deleted. It does not read the tier.
   static bool MayExist(Core& core);
-  // Fixes the policy and the time, so that worths are comparable. It returns false if no key can be
-  // deleted now, and then nothing else may be called. The data takes about `live_bytes` on disk.
+  // Returns false during a pause, on a follower or a replica, and while the log accepts no
+  // deletion.
+  bool IsPermitted();
+  // Fixes the policy and the time, so that worths are comparable. It returns false if no deletion
+  // is permitted now, and then nothing else may be called. The data takes about `live_bytes` on
+  // disk.
   bool Begin(uint64_t live_bytes);
   // Shows the keys of all databases that take space on disk, and whose orders lie from `from` to
   // before `end`. These orders belong to one shard.
@@ -67,7 +69,7 @@ class DiskCandidates {
   // Deletes the keys in their order, as far as they may still be deleted. It calls `note_deleted`
   // after each deletion, and stops if that returns false.
   void Delete(std::span<const Key> keys, const std::function<bool(const Key&)>& note_deleted);
-  // A pause, the log or the loss of leadership has prevented deletions for too long.
+  // The permission to delete has ended.
   bool has_given_up() const { return has_given_up_; }
   eviction::Policy policy() const { return policy_; }
   // This is the mean size of the values in the rows that were listed, before compression.
@@ -84,12 +86,13 @@ class DiskCandidates {
 
   Result<bool> ListRows(const Part& part, const Visitor& visitor);
   Result<bool> ListMemory(const Part& part, const Visitor& visitor);
-  bool RankRow(const keyspace::Shard& shard, Key& key) const;
+  bool RankRow(const keyspace::Shard& shard, Key& key, bool ranks_partly_cold) const;
   void SetWorth(const keyspace::Shard& shard, Key& key, memtable::KeyOrder order,
                 const memtable::Entry* entry) const;
   double WorthOf(const Key& key, memtable::KeyOrder order, const memtable::Entry* entry) const;
   std::shared_ptr<keyspace::LoadSet> ReadHeaders(std::span<const Key> keys);
   bool DeleteBatch(std::span<const Key> keys, const std::function<bool(const Key&)>& note_deleted);
+  bool IsExcluded();
   bool AwaitPermission();
 
   keyspace::Keyspace& keyspace_;

@@ -1,6 +1,7 @@
 #include "engine/persistence/disk/cache_sample.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstddef>
 #include <span>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_size.h"
+#include "engine/persistence/disk/disk_usage.h"
 #include "snapshot/rocks/eviction_step.h"
 
 namespace holdfast {
@@ -35,29 +37,44 @@ bool EvictionThreshold::Chooses(const DiskCandidates::Key& key, double weight_of
                           threshold_.ShareOf(*key.worth) * weight_of_ties * kResolution;
 }
 
-// The more the sizes vary, the more keys are needed. The sample is large enough when it is as
-// precise as one of so many keys of equal size. A few strings may hide among many short keys.
+// The more the sizes of the rows vary, the more of them are needed. The sample is large enough when
+// it is as precise as one of so many keys of equal size.
 Status CacheSample::Take(DiskCandidates& candidates, const std::function<Status()>& go_on) {
   constexpr double kKeysPerDraw = 800;
   constexpr double kEquivalentKeys = 200;
-  constexpr int kMostDraws = 12;
-  const snapshot::LiveTierLayout layout = tier_.Layout();
-  const bool needs_strings = layout.string_bytes > layout.bytes / 16;
+  constexpr double kMostDraws = 12;
   const double chance =
       std::min(kKeysPerDraw / static_cast<double>(keyspace::CountStoredKeys(keyspace_) + 1), 1.0);
-  for (int draws = 0; draws < kMostDraws && coverage_ < 1; ++draws) {
+  const snapshot::LiveTierLayout layout = tier_.Layout();
+  double coverage = 0;  // Each key is expected so many times in the sample.
+  do {
     HF_TRY_STATUS(Draw(chance, candidates, go_on));
-    coverage_ += chance;
-    const auto bytes = static_cast<double>(worths_.bytes());
-    if (bytes * bytes > kEquivalentKeys * squared_bytes_ && (!needs_strings || KnowsStrings()))
-      break;
+    coverage += chance;
+  } while (coverage < std::min(kMostDraws * chance, 1.0) &&
+           std::sqrt(kEquivalentKeys * squared_row_bytes_) >
+               coverage * static_cast<double>(layout.bytes));
+  // A huge key would otherwise always be at the threshold, however much it is used.
+  const auto add = [&](std::optional<double> worth, uint64_t bytes) {
+    if (worth) return worths_.Add(*worth, std::min(bytes, layout.bytes / 8 + 1));
+    staying_bytes_ += bytes;
+  };
+  for (const auto& [worth, bytes] : listed_)
+    add(worth, static_cast<uint64_t>(static_cast<double>(bytes) / coverage));
+  const snapshot::EvictionStep::Tables pieces = snapshot::EvictionStep::Sample(tier_, random_);
+  for (const snapshot::EvictionStep::Key& stored : pieces.keys) {
+    DiskCandidates::Key key{stored.space, stored.name, stored.expiry_ms, stored.bytes,
+                            stored.value_id};
+    candidates.Rank(key);
+    add(key.worth, stored.taken_bytes);
   }
+  // The tables of rows add indexes and filters to them, and may compress their blocks.
+  const double stored_share =
+      static_cast<double>(layout.row_bytes + 1) / static_cast<double>(layout.raw_row_bytes + 1);
+  const auto live_row_bytes =
+      static_cast<uint64_t>(stored_share * static_cast<double>(row_bytes_) / coverage);
+  dead_bytes_ = ExcessOver(layout.row_bytes + layout.spill_bytes, live_row_bytes) +
+                pieces.dead_bytes + layout.erased_long_value_bytes;
   return {};
-}
-
-bool CacheSample::KnowsStrings() const {
-  constexpr uint64_t kLeastStrings = 100;
-  return strings_ >= kLeastStrings || coverage_ >= 1;
 }
 
 // Keys are ordered by their slot and then by their hash, so any part of a slot is a random sample
@@ -66,7 +83,7 @@ Status CacheSample::Draw(double chance, DiskCandidates& candidates,
                          const std::function<Status()>& go_on) {
   constexpr double kLongestStride = 16;
   const DiskCandidates::Visitor visitor{
-      .take = [this](const DiskCandidates::Key& key) { Add(key); },
+      .take = [this](const DiskCandidates::Key& key) { AddListed(key); },
       .go_on = [](size_t) -> Result<bool> { return true; }};
   const auto list_part = [&](memtable::KeyOrder from, memtable::KeyOrder width, double share) {
     const auto part = static_cast<memtable::KeyOrder>(share * static_cast<double>(width));
@@ -90,64 +107,12 @@ Status CacheSample::Draw(double chance, DiskCandidates& candidates,
   return go_on();
 }
 
-// A large key would dominate so small a sample, and would then always be at the threshold, however
-// much it is used.
-void CacheSample::Add(const DiskCandidates::Key& key) {
-  const bool is_separate = snapshot::EvictionStep::IsSeparateString(tier_, key.string_id);
-  if (is_separate || (key.is_reference && key.bytes <= snapshot::kLargeStringBytes)) {
-    ++strings_;
-    string_bytes_ += key.bytes;
-  } else if (key.is_in_row) {
-    row_bytes_ += key.bytes;
-  } else {
-    return;
-  }
-  if (!key.worth) return;
-  if (!is_separate) others_.emplace_back(*key.worth, key.bytes);
-  worths_.Add(*key.worth, key.bytes);
-  squared_bytes_ += static_cast<double>(key.bytes) * static_cast<double>(key.bytes);
-}
-
-EvictionThreshold CacheSample::ThresholdFor(double share) const {
-  return {worths_.ThresholdFor(share * static_cast<double>(worths_.bytes())), random_};
-}
-
-uint64_t CacheSample::DeadBytes(uint64_t file_bytes, double sampled_bytes) const {
-  return static_cast<uint64_t>(
-      std::max(static_cast<double>(file_bytes) - sampled_bytes / coverage_, 0.0));
-}
-
-// The tables of rows add indexes and filters to them, and may compress their blocks.
-uint64_t CacheSample::DeadRowBytes(const snapshot::LiveTierLayout& layout) const {
-  const double stored_share =
-      static_cast<double>(layout.row_bytes + 1) / static_cast<double>(layout.raw_row_bytes + 1);
-  return DeadBytes(layout.row_bytes + layout.spill_bytes,
-                   stored_share * static_cast<double>(row_bytes_));
-}
-
-// Large keys are not sampled, so any of their bytes may lie below the threshold.
-bool CacheSample::HasVictimsBesideStrings(const EvictionThreshold& threshold,
-                                          const snapshot::LiveTierLayout& layout) const {
-  constexpr uint64_t kToleratedPartOfKeys = 32;
-  constexpr uint64_t kToleratedPartOfTier = 64;
-  uint64_t victims = 0;
-  uint64_t victim_bytes = 0;
-  for (const auto& [worth, bytes] : others_) {
-    if (!threshold.Reaches(worth)) continue;
-    ++victims;
-    victim_bytes += bytes;
-  }
-  const uint64_t bytes = snapshot::EvictionStep::PageBytes(tier_) + layout.long_value_bytes +
-                         static_cast<uint64_t>(static_cast<double>(victim_bytes) / coverage_);
-  return victims > strings_ / kToleratedPartOfKeys || bytes > layout.bytes / kToleratedPartOfTier;
-}
-
-// The sweeps know most of the dead strings, and the sample also shows the others.
-uint64_t CacheSample::LiveBytes(const snapshot::LiveTierLayout& layout) const {
-  const uint64_t dead_pieces = std::max(
-      std::min(snapshot::EvictionStep::KnownDeadBytes(tier_), layout.piece_bytes),
-      KnowsStrings() ? DeadBytes(layout.string_bytes, static_cast<double>(string_bytes_)) : 0);
-  return layout.bytes - layout.erased_long_value_bytes - DeadRowBytes(layout) - dead_pieces;
+void CacheSample::AddListed(const DiskCandidates::Key& key) {
+  if (snapshot::EvictionStep::IsInPieceTables(tier_, key.value_id)) return;
+  listed_.emplace_back(key.worth, key.bytes);
+  if (key.value_id != 0) return;
+  row_bytes_ += key.bytes;
+  squared_row_bytes_ += static_cast<double>(key.bytes) * static_cast<double>(key.bytes);
 }
 
 }  // namespace holdfast

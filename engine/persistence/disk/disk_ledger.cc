@@ -9,17 +9,13 @@ namespace {
 
 // These are percentages of the limit.
 constexpr uint64_t kIdlePercent = 40;  // Below this, even a full compaction fits.
-// A compaction rewrites all live data, so a smaller share would multiply the bytes written.
-constexpr uint64_t kUnmergedPercent = 15;
 constexpr uint64_t kLeastUnmergedPercent = 2;
 
 // These are percentages of the room for the tier.
 constexpr uint64_t kDropAbovePercent = 75;
-constexpr uint64_t kDropDownToPercent = 60;
-constexpr uint64_t kMostSteppedPercent = 115;
 
 // These are marks of the workspace. A snapshot does not shrink the tier, so that has its own marks.
-constexpr uint64_t kSteppedTierMark = 13;
+constexpr uint64_t kSteppedTierMark = 16;
 constexpr uint64_t kMergedTierMark = 20;
 constexpr uint64_t kTombstoneMark = 24;
 constexpr uint64_t kJobMark = 32;
@@ -29,8 +25,6 @@ constexpr uint64_t kStopMark = 39;
 // These are numbers of units.
 constexpr uint64_t kFilesBand = 7;
 constexpr uint64_t kTierBand = 10;
-constexpr uint64_t kLaterStepOfStrings = 5;
-constexpr uint64_t kHigherMarkOfStrings = 6;
 constexpr uint64_t kSnapshotMargin = 13;
 constexpr uint64_t kUrgentSnapshotMargin = 6;
 
@@ -60,7 +54,11 @@ DiskLedger::Inputs WithEffectivePolicy(DiskLedger::Inputs inputs) {
   if ((inputs.is_syncing || inputs.usage.doubts_quota) && inputs.usage.IsTight() &&
       LimitOfVolume(inputs.usage) < MaxDiskOf(inputs))
     inputs.drops = false;
-  inputs.evicts_in_steps = inputs.evicts_in_steps && inputs.drops;
+  // The deletions that would make room for the replica of a cache come behind the waiting write.
+  if (inputs.follows_cache && inputs.max_disk != 0) {
+    const uint64_t data = inputs.usage.tier + inputs.kept + inputs.usage.pending;
+    inputs.max_disk = std::max(inputs.max_disk, data);
+  }
   return inputs;
 }
 
@@ -75,7 +73,7 @@ DiskLedger::DiskLedger(const Inputs& inputs)
       limit_(IsTight() ? std::min(own_limit_, volume_limit_) : own_limit_),
       workspace_(limit_, in_.usage.tier, StayingBytes()) {
   HF_CHECK(limit_ > 0);
-  HF_CHECK(in_.usage.unmerged <= in_.usage.tier);
+  HF_CHECK(in_.usage.unmerged + in_.usage.tolerated <= in_.usage.tier);
   if (!in_.has_tier) in_.can_reclaim = in_.can_reclaim && RewriteDue();
 }
 
@@ -90,8 +88,8 @@ uint64_t DiskLedger::SettledBytes() const {
 }
 
 uint64_t DiskLedger::StayingBytes() const {
-  const bool can_delete = in_.drops && in_.can_drop;
-  return in_.kept + (can_delete ? LeastLiveBytes() : in_.usage.tier - in_.usage.unmerged);
+  return in_.kept +
+         (Evicts() ? LeastLiveBytes() : in_.usage.tier - in_.usage.unmerged - in_.usage.tolerated);
 }
 
 bool DiskLedger::IsFarBelowLimit() const {
@@ -118,7 +116,7 @@ bool DiskLedger::SpaceWillBeFreed() const {
   if (!in_.can_reclaim) return false;
   if (!in_.has_tier) return !ExceedsOwnLimit();
   if (!IsOverfull() || (in_.drops && in_.can_drop && in_.kept <= limit_ / 2)) return true;
-  return CompactionDue() && in_.usage.tier - in_.usage.unmerged + in_.kept <= limit_;
+  return HasManyUnmerged() && in_.usage.tier - in_.usage.unmerged + in_.kept <= limit_;
 }
 
 // A job of a large store takes many seconds, and frees nothing before its end. Writers that got a
@@ -146,27 +144,12 @@ DiskLedger::Headroom DiskLedger::FilesHeadroom(uint64_t other_bytes) const {
           .band = std::min(workspace_.Margin(kFilesBand), gain / 2) + 1};
 }
 
-// Returns `bytes` times the share of the tier that is separate strings.
-uint64_t DiskLedger::ByShareOfStrings(uint64_t bytes) const {
-  const double share =
-      static_cast<double>(in_.usage.strings) / static_cast<double>(in_.usage.tier + 1);
-  return static_cast<uint64_t>(share * static_cast<double>(bytes));
-}
-
-// A step among separate strings needs less room than a merge of rows, so their tier may be larger.
-uint64_t DiskLedger::FullTierBytes() const {
-  return PercentOf(TierCapacity(), Workspace::kBeginPercent) +
-         ByShareOfStrings(workspace_.Margin(kLaterStepOfStrings));
-}
-
 // The outdated rows of a nearly full store get two thirds of what its files may add to its data.
 DiskLedger::Headroom DiskLedger::TierHeadroom() const {
   const uint64_t tier = in_.usage.tier + in_.kept;
-  if (in_.evicts_in_steps) {
-    const uint64_t end = workspace_.Mark(kSteppedTierMark) +
-                         ByShareOfStrings(workspace_.Margin(kHigherMarkOfStrings));
-    return {.left = ExcessOver(end, in_.usage.tier), .band = workspace_.Margin(kTierBand)};
-  }
+  if (Evicts())
+    return {.left = ExcessOver(workspace_.Mark(kSteppedTierMark), in_.usage.tier),
+            .band = workspace_.Margin(kTierBand)};
   const uint64_t staying = StayingBytes();
   const uint64_t end =
       std::min(limit_, std::max(workspace_.Mark(kMergedTierMark), staying + staying / 6));
@@ -175,12 +158,11 @@ DiskLedger::Headroom DiskLedger::TierHeadroom() const {
 }
 
 // Writers are slowed between two and six ranges. A step frees nothing until it has drained level 0,
-// so these sizes fall to one and two ranges as a cache gets full.
+// so these sizes fall to one and two ranges as the tier gets full.
 DiskLedger::Headroom DiskLedger::LevelZeroHeadroom() const {
   if (IsFarBelowLimit()) return {};
   const uint64_t range = workspace_.RangeBytes();
-  const uint64_t until_full =
-      in_.evicts_in_steps ? ExcessOver(FullTierBytes(), in_.usage.tier) : DiskUsage::kUnlimited;
+  const uint64_t until_full = ExcessOver(FullTierBytes(), in_.usage.tier);
   const uint64_t slowed = std::min(2 * range, range + until_full);
   const uint64_t end = std::min(6 * range, 2 * range + until_full);
   return {.left = ExcessOver(end, in_.usage.newest), .band = end - slowed};
@@ -207,7 +189,7 @@ bool DiskLedger::WritersMustStop() const {
 // tier that has grown far beyond its mark shows that they do not.
 uint64_t DiskLedger::LowestPace(const Headroom& files) const {
   constexpr uint64_t kMergedBytesPerWrittenByte = 30;
-  const bool lags = in_.evicts_in_steps && in_.usage.tier >= workspace_.Mark(kMergedTierMark);
+  const bool lags = Evicts() && in_.usage.tier >= workspace_.Mark(kMergedTierMark);
   const uint64_t most = limit_ / (lags ? 1600 : 400);
   const uint64_t least = std::clamp(most, kLeastGrantBytes, 8 * kLeastGrantBytes);
   if (lags) return least;
@@ -224,16 +206,14 @@ DiskLedger::WriteGrant DiskLedger::ForWriters() const {
 
   // A waiting job and released history slow the writers, but never stop them.
   const Headroom files = FilesHeadroom(in_.claimed + in_.usage.released);
-  const Headroom tier = in_.evicts_in_steps || CompactionDue() ? TierHeadroom() : Headroom();
+  const Headroom tier = Evicts() || StepDue(/*may_drop=*/false) ? TierHeadroom() : Headroom();
   const Headroom backlog = LevelZeroHeadroom();
   const uint64_t for_data = in_.drops ? UINT64_MAX : ExcessOver(limit_, DataBytes());
   if (!files.IsShort() && !tier.IsShort() && !backlog.IsShort()) {
     // A write takes space in the log, in the spill log and in a table. Before the next measurement,
-    // the history does not yield, and a round may begin its next job.
-    const uint64_t for_job =
-        in_.evicts_in_steps ? 0 : std::min(files.left / 2, 2 * workspace_.RangeBytes());
-    const uint64_t room = std::min(
-        {ExcessOver(files.left, std::max(in_.usage.history, for_job)), tier.left, for_data});
+    // the history does not yield.
+    const uint64_t room =
+        std::min({ExcessOver(files.left, in_.usage.history), tier.left, for_data});
     return {DiskAdmission::kOpen, std::max(room / 4, kLeastGrantBytes)};
   }
   const uint64_t pace = std::min({files.Pace(), tier.Pace(), backlog.Pace(), for_data});
@@ -340,7 +320,7 @@ uint64_t DiskLedger::ForJob() const {
   return std::min(on_volume, ExcessOver(end, in_.usage.Committed()));
 }
 
-// The space beyond the limit of the volume belongs to the log and to the rounds.
+// The space beyond the limit of the volume belongs to the log and to jobs that borrow the reserve.
 uint64_t DiskLedger::ForJobWithoutLoan() const {
   const DiskUsage& usage = in_.usage;
   if (!IsTight()) return UINT64_MAX;
@@ -356,19 +336,6 @@ uint64_t DiskLedger::ForEntries() const {
 
 uint64_t DiskLedger::ForLanding() const {
   return std::min(in_.usage.Available(), in_.usage.free_for_tier) / 8;
-}
-
-// A table of strings is cheaper to clean the longer it waits. But each compaction rewrites all
-// rows, so it must free at least half of the room that writers have before the next one.
-uint64_t DiskLedger::ForDeadStrings(uint64_t live_bytes) const {
-  if (in_.drops || !in_.can_reclaim) return 0;
-  Inputs compacted = in_;
-  compacted.usage.tier = live_bytes;
-  compacted.usage.unmerged = 0;
-  const Headroom tier = DiskLedger(compacted).TierHeadroom();
-  const uint64_t room =
-      std::min(ExcessOver(tier.left, tier.band), PercentOf(limit_, kUnmergedPercent));
-  return ByShareOfStrings(room / 2);
 }
 
 // A busy cache is always at its limit, and makes room for the record as it does for new keys.
@@ -404,7 +371,7 @@ uint64_t DiskLedger::ForOtherFiles() const {
 uint64_t DiskLedger::ExpectedFreeBytes() const {
   if (!IsTight() || !in_.can_reclaim) return 0;
   return ExcessOver(TierCapacity(volume_limit_),
-                    in_.usage.tier - (CompactionDue() ? in_.usage.unmerged : 0));
+                    in_.usage.tier - (HasManyUnmerged() ? in_.usage.unmerged : 0));
 }
 
 bool DiskLedger::SnapshotDue(bool is_cleaning) const {
@@ -446,11 +413,10 @@ bool DiskLedger::LacksVolumeForNextCompaction() const {
   return IsTight() && SettledBytes() + Floors().ForCompaction() / 2 > volume_limit_;
 }
 
-bool DiskLedger::CompactionDue() const {
-  const uint64_t unmerged = in_.usage.unmerged;
-  if (IsFarBelowLimit() || unmerged < PercentOf(workspace_.scale(), kLeastUnmergedPercent))
-    return false;
-  return unmerged >= PercentOf(limit_, kUnmergedPercent) || TierHeadroom().IsShort();
+// A pass rewrites all live data, so a smaller share would multiply the bytes written.
+bool DiskLedger::HasManyUnmerged() const {
+  return in_.usage.unmerged >= std::max(ExcessOver(limit_, StayingBytes()) / 3,
+                                        PercentOf(workspace_.scale(), kLeastUnmergedPercent));
 }
 
 // A rewrite has to shrink the log by an eighth, and by more than the log may still grow. A log that
@@ -462,40 +428,11 @@ bool DiskLedger::RewriteDue() const {
          obsolete > ExcessOver(volume_limit_, usage.outside + usage.pending);
 }
 
-// The checkpoint keeps the tables that a step replaces. A step among strings copies up to a
-// table, and waits for a snapshot only if that does not fit. If it waited sooner, the writers would
-// take all the room that it frees. The merges of rows ask for their room one by one.
-bool DiskLedger::StepDue() const {
-  const uint64_t copied = ByShareOfStrings(workspace_.TableBytes());
-  return in_.usage.tier > FullTierBytes() &&
-         (FilesHeadroom().left > copied || !SnapshotDue(/*is_cleaning=*/true));
-}
-
-// A step does not know where the space of a large key lies, so it cannot free that at once. Only a
-// round can borrow the reserve.
-bool DiskLedger::SuitsSteps(uint64_t live_bytes) const {
-  return HasLimit() && in_.drops && in_.can_reclaim && in_.can_drop &&
-         live_bytes <= MostSteppedBytes() && in_.usage.large_keys <= in_.usage.tier / 4 &&
-         (!IsTight() || SettledBytes() <= volume_limit_);
+bool DiskLedger::StepDue(bool may_drop) const {
+  return in_.usage.tier > FullTierBytes() && ((may_drop && Evicts()) || HasManyUnmerged());
 }
 
 uint64_t DiskLedger::LeastLiveBytes() const { return PercentOf(TierCapacity(), kDropAbovePercent); }
-
-// After the limit was lowered by much, one round copies less than steps would.
-uint64_t DiskLedger::MostSteppedBytes() const {
-  return PercentOf(TierCapacity(), kMostSteppedPercent);
-}
-
-// A volume may be full only for a moment, and its limit rises when a compaction has split the
-// largest tables. It is therefore measured again before much is deleted for it.
-double DiskLedger::ShareToDrop(uint64_t live_bytes) const {
-  constexpr double kMostShareOnVolume = 0.3;
-  if (!in_.drops || live_bytes <= LeastLiveBytes()) return 0;
-  const uint64_t excess = live_bytes - PercentOf(TierCapacity(), kDropDownToPercent);
-  HF_CHECK(excess <= live_bytes);
-  const double share = static_cast<double>(excess) / static_cast<double>(live_bytes);
-  return limit_ < MaxDiskOf(in_) ? std::min(share, kMostShareOnVolume) : share;
-}
 
 // A cache is certain to get full. It begins early, because the last automatic compaction keeps all
 // other work waiting.

@@ -34,11 +34,11 @@ class DiskLedger {
     uint64_t kept = 0;                    // Snapshots do not release this part of it.
     uint64_t claimed = 0;                 // A job is waiting for so much room.
     bool has_tier = true;
-    bool can_reclaim = true;       // Compactions and snapshots work.
-    bool can_drop = true;          // The last attempt found enough cold keys.
-    bool evicts_in_steps = false;  // Steps make the room, and not rounds.
-    bool is_loading = false;       // The volume does not limit a store that loads.
-    bool is_syncing = false;       // A full synchronization fills the volume only for a while.
+    bool can_reclaim = true;     // Compactions and snapshots work.
+    bool can_drop = true;        // The last attempt found enough cold keys.
+    bool follows_cache = false;  // Only the deletions of its primary can make room.
+    bool is_loading = false;     // The volume does not limit a store that loads.
+    bool is_syncing = false;     // A full synchronization fills the volume only for a while.
   };
   // Commands that add data may have so many bytes before the next measurement. For slowed writers,
   // that is their pace (writer_pacer.h).
@@ -84,8 +84,6 @@ class DiskLedger {
   uint64_t ForLanding() const;
   // `max-disk` does not count the zeros ahead of the log, so they have to fit into its margin.
   uint64_t ForPreallocation() const { return limit_ / 128; }
-  // A compaction that could shrink the tier to `live_bytes` may leave this many dead bytes in it.
-  uint64_t ForDeadStrings(uint64_t live_bytes) const;
   uint64_t ForUseRecord() const;
   uint64_t ForHistory() const;
   // RDB files, backups and a replica's stream may take so much before they cost keys or writes.
@@ -122,17 +120,14 @@ class DiskLedger {
   // If either of these is true, the older checkpoints of `snapshot-keep` have to go.
   bool LacksVolumeForJob(uint64_t job_bytes) const;
   bool LacksVolumeForNextCompaction() const;
-  bool CompactionDue() const;
   // A store without a tier should rewrite its log, because its volume is getting full.
   bool RewriteDue() const;
-  bool StepDue() const;
-  // Returns true if steps can make the room of a cache whose live data takes so much in the tier.
-  bool SuitsSteps(uint64_t live_bytes) const;
-  // A cache keeps all keys up to the first of these sizes. Beyond the second, it needs a round.
+  // Without `may_drop`, no deletion is permitted now.
+  bool StepDue(bool may_drop) const;
+  // Steps run only while the tier exceeds this size.
+  uint64_t FullTierBytes() const { return PercentOf(TierCapacity(), Workspace::kBeginPercent); }
+  // A cache keeps all keys up to this size.
   uint64_t LeastLiveBytes() const;
-  uint64_t MostSteppedBytes() const;
-  // Returns the share of the live data that a round has to delete, if it takes so much in the tier.
-  double ShareToDrop(uint64_t live_bytes) const;
   // Returns true if a compaction of a whole level may not fit, or soon will not. The answer depends
   // on the previous one, so that it seldom changes.
   bool NeedsSmallJobs(bool did_before) const;
@@ -162,9 +157,8 @@ class DiskLedger {
   bool SpaceWillBeFreed() const;
   bool WritersMustStop() const;
   Headroom FilesHeadroom(uint64_t other_bytes = 0) const;
-  uint64_t ByShareOfStrings(uint64_t bytes) const;
-  // A cache begins its steps above this size.
-  uint64_t FullTierBytes() const;
+  bool Evicts() const { return in_.drops && in_.can_drop; }
+  bool HasManyUnmerged() const;
   Headroom TierHeadroom() const;
   Headroom LevelZeroHeadroom() const;
   uint64_t LowestPace(const Headroom& files) const;

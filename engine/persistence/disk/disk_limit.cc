@@ -80,13 +80,14 @@ uint64_t DiskLimit::Limit() const {
   return core_.in_memory() ? 0 : static_cast<uint64_t>(core_.config().Integer("max-disk"));
 }
 
-// A replica that lacked a key would compute wrong values from its primary's next changes to it.
+bool DiskLimit::HasPolicyOfCache() const {
+  return tier_ != nullptr && core_.config().Enum<config::MaxDiskPolicy>("max-disk-policy") ==
+                                 config::MaxDiskPolicy::kDropColdest;
+}
+
 bool DiskLimit::DropsKeys() const {
-  const config::Config& config = core_.config();
-  return tier_ != nullptr &&
-         config.Enum<config::MaxDiskPolicy>("max-disk-policy") ==
-             config::MaxDiskPolicy::kDropColdest &&
-         !(core_.write_verdict().HasPrimary() && config.Bool("replica-ignore-maxmemory"));
+  return HasPolicyOfCache() &&
+         !(core_.write_verdict().HasPrimary() && core_.config().Bool("replica-ignore-maxmemory"));
 }
 
 bool DiskLimit::TierWritesFail() const {
@@ -138,7 +139,7 @@ DiskLedger::Inputs DiskLimit::InputsLocked() const {
           .has_tier = tier_ != nullptr,
           .can_reclaim = reclaim_->works() && !stop_ && !HasLastingFailure(),
           .can_drop = reclaim_->can_drop(),
-          .evicts_in_steps = reclaim_->evicts_in_steps(),
+          .follows_cache = !DropsKeys() && HasPolicyOfCache(),
           .is_loading = core_.loading(),
           .is_syncing = suspensions_ > 0};
 }

@@ -2,7 +2,7 @@
 // deletions to succeed. It gives its measurements to the DiskLedger, and applies what that decides.
 //
 // It starts two threads when a limit first matters. One measures the disk often, requests
-// snapshots, and makes writers wait while space is being freed. The other runs the TierReclaimer,
+// snapshots, and makes writers wait while space is being freed. The other runs the DiskReclaim,
 // or requests a rewrite of the log if the store has no cold tier. Neither needs a LogWriter.
 //
 // The DiskGuard owns it, and calls Join before the store serves. One background thread calls Look,
@@ -88,7 +88,7 @@ class DiskLimit {
   void NoteSnapshot();
   // A routine snapshot is about to fix its point. The caller holds no lock.
   void RejectNewValues();
-  // COMPACT. It waits for a whole round, and the caller holds no lock. The error is the reply.
+  // COMPACT. It waits for a whole pass, and the caller holds no lock. The error is the reply.
   Status Compact();
 
  private:
@@ -96,6 +96,7 @@ class DiskLimit {
   // The smallest of this many figures shows what snapshots cannot release.
   static constexpr size_t kSnapshotsRemembered = 4;
 
+  bool HasPolicyOfCache() const;
   bool DropsKeys() const;
   bool TierWritesFail() const;
   bool HasLastingFailure() const HF_REQUIRES(mutex_);

@@ -61,8 +61,7 @@ bool SharesVolumeWithTier(const DiskUsage& usage) {
 void AddTierLayout(DiskUsage& usage, const snapshot::LiveTierLayout& layout) {
   usage.tier = layout.bytes;
   usage.unmerged = layout.unmerged_bytes;
-  usage.large_keys = layout.piece_bytes - layout.string_bytes + layout.long_value_bytes;
-  usage.strings = layout.string_bytes;
+  usage.tolerated = layout.tolerated_bytes;
   usage.spilled = layout.spill_bytes;
   usage.newest = layout.newest_bytes;
   usage.compacting = layout.compacting_bytes;

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "engine/config/config.h"
-#include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/memory/disk_candidates.h"
+#include "engine/keyspace/shard_size.h"
 #include "engine/persistence/disk/disk_limit.h"
 #include "engine/persistence/disk/disk_meter.h"
-#include "engine/persistence/disk/tier_reclaimer.h"
+#include "engine/persistence/disk/steady_evictor.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
@@ -22,13 +22,8 @@
 namespace holdfast {
 namespace {
 
-constexpr std::chrono::milliseconds kClosingPoll{100};
-constexpr std::chrono::seconds kFailedSnapshotPause{5};
-constexpr std::chrono::seconds kShortestRoundPause{1};
-constexpr std::chrono::seconds kLongestRoundPause{60};
-constexpr std::chrono::seconds kFullVolumePause{2};
-constexpr int kMostRepeatedRounds = 3;
-constexpr std::chrono::milliseconds kRepeatedRoundPause{200};
+constexpr std::chrono::milliseconds kReclaimPoll{200};
+constexpr std::chrono::seconds kShortestPassPause{1};
 
 SaveOrigin OriginOfReclaim(Core& core) {
   return core.config().Integer("max-disk") > 0 ? SaveOrigin::kDiskLimit : SaveOrigin::kFullDisk;
@@ -61,13 +56,11 @@ void DiskReclaim::Stop() {
 
 void DiskReclaim::Follow(const DiskLedger& ledger) {
   const Workspace& sizes = ledger.workspace();
-  bool compacting = false;
   {
     const MutexLock lock(mutex_);
-    compacting = running_.has_value();
     may_be_due_ = ledger.HasLimit();
-    // A round sets the size itself, and needs one even if there is no limit.
-    if (tier_ != nullptr && !compacting)
+    // A thorough pass sets the size itself, and needs one even if there is no limit.
+    if (tier_ != nullptr && !running_)
       tier_->live_tier().SetTableBytes(ledger.HasLimit() ? sizes.TableBytes() : 0);
   }
   if (tier_ != nullptr && has_thread_.load()) {
@@ -77,14 +70,15 @@ void DiskReclaim::Follow(const DiskLedger& ledger) {
   if (!ledger.HasLimit()) return;
   changed_.NotifyAll();
   if (tier_ == nullptr || !limit_.meter().SnapshotsHelp(ledger.usage())) return;
-  // Rounds wait for snapshots to work, so a failed one has to be tried again.
+  // Steps wait for snapshots to work, so a failed one has to be tried again.
   const bool retries =
-      scheduler_.SnapshotsFail() && (ledger.ExceedsAnyLimit() || ledger.CompactionDue());
-  if (retries || ledger.SnapshotDue(compacting || steps_.load())) RequestSnapshot();
+      scheduler_.SnapshotsFail() && (ledger.ExceedsAnyLimit() || ledger.StepDue(/*may_drop=*/true));
+  if (retries || ledger.SnapshotDue(is_cleaning_.load())) RequestSnapshot();
 }
 
 // A snapshot that is already in progress is good enough.
 void DiskReclaim::RequestSnapshot() {
+  constexpr std::chrono::seconds kFailedSnapshotPause{5};
   const bool failing = scheduler_.SnapshotsFail();
   {
     const MutexLock lock(mutex_);
@@ -102,14 +96,14 @@ Status DiskReclaim::Compact() {
   while (requests_served_ < request) {
     if (stop_.load() || scheduler_.closing().load())
       return MakeError(ErrorCode::kUnavailable, "ERR the store is closing");
-    changed_.WaitUntil(mutex_, Steady::now() + kClosingPoll);
+    changed_.WaitUntil(mutex_, Steady::now() + kReclaimPoll);
   }
   if (outcome_of_request_) return {};
   const Error& error = outcome_of_request_.error();
   return MakeError(error.code, "ERR the compaction failed: " + error.message);
 }
 
-// The output of a round is at most about as large as the tier, so the percentage may jump to its
+// The output of a pass is at most about as large as the tier, so the percentage may jump to its
 // end.
 void DiskReclaim::FillFigures(commands::LogFigures& figures) const {
   constexpr double kMostPercent = 99;
@@ -117,7 +111,7 @@ void DiskReclaim::FillFigures(commands::LogFigures& figures) const {
   {
     const MutexLock lock(mutex_);
     running = running_;
-    figures.compactions = rounds_;
+    figures.compactions = passes_;
   }
   figures.compaction_in_progress = running.has_value();
   if (!running) return;
@@ -129,8 +123,9 @@ void DiskReclaim::FillFigures(commands::LogFigures& figures) const {
 
 void DiskReclaim::Loop() {
   NameThisThread("disk-reclaim");
-  std::optional<TierReclaimer> reclaimer;
-  if (tier_ != nullptr) reclaimer.emplace(*execution_);
+  std::optional<SteadyEvictor> evictor;
+  if (tier_ != nullptr) evictor.emplace(*execution_);
+  DiskCandidates candidates(*execution_);
   while (true) {
     uint64_t requests = 0;
     {
@@ -141,45 +136,54 @@ void DiskReclaim::Loop() {
       requests = requests_;
       requested_ = requests_ > requests_served_;
     }
-    if (tier_ != nullptr) RemoveLeftoverTables();
-    Round round = requested_ ? Round::kThorough
-                             : DueRound(limit_.Ledger(), reclaimer ? &*reclaimer : nullptr);
-    if (round == Round::kNone && reclaimer) {
-      if (evicts_in_steps()) reclaimer->ForgetLiveBytes();
-      if (reclaimer->NeedsUpkeep()) round = Round::kUpkeep;
-    }
-    steps_.store(round == Round::kStep || round == Round::kUpkeep);
-    if (round == Round::kNone) continue;
-    if (steps_.load() && reclaimer) {
-      RunWithoutLoan(round, *reclaimer);
-      continue;
-    }
+    if (evictor) RemoveLeftoverTables();
+    const DiskLedger ledger = limit_.Ledger();
+    const Work work = requested_ ? Work::kThoroughPass
+                                 : DueWork(ledger, ledger.drops() && candidates.IsPermitted());
+    const bool needs_upkeep = evictor && evictor->cleaner().NeedsUpkeep();
+    is_cleaning_.store(work != Work::kNone || needs_upkeep);
+    if (!is_cleaning_.load()) continue;
     const Steady::time_point started = Steady::now();
-    Status outcome = reclaimer ? RunRound(round, *reclaimer) : Snapshot();
-    // Other work may have taken the room of a step, and the next round begins with what this one
-    // has freed. So COMPACT and the writers wait for it, unless writes are refused already.
-    for (int left = kMostRepeatedRounds; reclaimer && lacked_room_ && left > 0; --left) {
-      const bool refuses = limit_.Ledger().ForWriters().admission == DiskAdmission::kRefused;
-      if (!requested_ && (!works() || refuses)) break;
-      PauseAfterLackOfRoom();
-      static_cast<void>(Snapshot());
-      outcome = RunRound(round, *reclaimer);
-    }
-    NoteOutcome(outcome, started);
-    if (!requested_) continue;
+    Status outcome;
+    if (work != Work::kNone) outcome = evictor ? RunWithRepeats(work, *evictor) : Snapshot();
+    if (work == Work::kThoroughPass || !outcome) NoteOutcome(outcome, started);
+    if (evictor) KeepUp(*evictor);
     const MutexLock lock(mutex_);
+    may_be_due_ = may_be_due_ || evictor.has_value();
+    if (!requested_) continue;
     requests_served_ = requests;
     outcome_of_request_ = outcome;
     changed_.NotifyAll();
   }
 }
 
+// Other work may have taken the room of a job, and the next attempt begins with what this one has
+// freed. So COMPACT and the writers wait for it, unless writes are refused already.
+Status DiskReclaim::RunWithRepeats(Work work, SteadyEvictor& evictor) {
+  constexpr int kMostRepeats = 3;
+  for (int repeats = 0;; ++repeats) {
+    Status outcome = [&]() -> Status {
+      if (work == Work::kThoroughPass) return RunThoroughPass(evictor);
+      HF_TRY(RunStep(evictor));
+      return {};
+    }();
+    SetBorrowing(false);
+    lacked_room_ = !outcome && outcome.error().code == ErrorCode::kNoSpace;
+    if (!lacked_room_ || repeats == kMostRepeats) return outcome;
+    const bool refuses = limit_.Ledger().ForWriters().admission == DiskAdmission::kRefused;
+    if (!requested_ && (!works() || refuses)) return outcome;
+    PauseAfterLackOfRoom();
+    static_cast<void>(Snapshot());
+    work = Work::kThoroughPass;
+  }
+}
+
 // One of RocksDB's automatic compactions may have filled the disk. RocksDB removes the output of a
-// failed one only after a second, and until then a round or a snapshot would fail too.
+// failed one only after a second, and until then a step or a snapshot would fail too.
 void DiskReclaim::PauseAfterLackOfRoom() {
   constexpr int kMostPauses = 7;
   for (int left = kMostPauses; left > 0 && !stop_.load(); --left) {
-    std::this_thread::sleep_for(kRepeatedRoundPause);
+    std::this_thread::sleep_for(kReclaimPoll);
     limit_.meter().Measure();
     const DiskLedger ledger = limit_.Ledger();
     const DiskUsage& usage = ledger.usage();
@@ -187,48 +191,46 @@ void DiskReclaim::PauseAfterLackOfRoom() {
   }
 }
 
-// A lack of space is the only error that a round can cure.
+// A lack of space is the only error that the steps can cure.
 bool DiskReclaim::DiskHasOtherErrors() const {
   return (scheduler_.SnapshotsFail() && !scheduler_.DiskWasFull()) ||
          (tier_ != nullptr && tier_->Failing() && tier_->WriteError().code != ErrorCode::kNoSpace);
 }
 
-// While the data does not fit, or after a failure, rounds may achieve nothing. Then there is a
-// pause between them, and an unchanged store is not compacted again.
-DiskReclaim::Round DiskReclaim::DueRound(const DiskLedger& ledger, const TierReclaimer* reclaimer) {
-  evicts_in_steps_.store(reclaimer != nullptr && reclaimer->EvictsInSteps(ledger));
-  if (!ledger.HasLimit() || DiskHasOtherErrors()) return Round::kNone;
+// Deleted keys and tolerated dead bytes do not show in the size of the unmerged tables, so a store
+// whose data does not seem to fit gets a thorough pass. So does one whose work has failed. Such
+// passes may achieve nothing, so there is a pause between them, and an unchanged store gets no
+// further one.
+DiskReclaim::Work DiskReclaim::DueWork(const DiskLedger& ledger, bool may_drop) {
+  if (!ledger.HasLimit() || DiskHasOtherErrors()) return Work::kNone;
   const Steady::time_point now = Steady::now();
-  if (reclaimer == nullptr) {
+  if (tier_ == nullptr) {
     const bool due = ledger.RewriteDue() && scheduler_.HasUnsavedChanges();
     const bool writers_wait = works() && ledger.LacksVolume();
-    return due && (writers_wait || now >= next_attempt_) ? Round::kThorough : Round::kNone;
+    return due && (writers_wait || now >= next_attempt_) ? Work::kThoroughPass : Work::kNone;
   }
-  if (evicts_in_steps()) return ledger.StepDue() ? Round::kStep : Round::kNone;
-  const Round round = ledger.IsStuckOnVolume() ? Round::kThorough : Round::kRoutine;
-  const bool promising = ledger.CompactionDue() || (can_drop() && reclaimer->LeftTooMuch(ledger));
-  if (promising && ledger.can_reclaim()) return round;
-  if (!ledger.IsOverfull() && ledger.can_reclaim()) return Round::kNone;
+  const Work step = ledger.can_reclaim() && ledger.StepDue(may_drop) ? Work::kStep : Work::kNone;
+  if (ledger.can_reclaim() &&
+      (!ledger.IsOverfull() || (step == Work::kStep && may_drop && can_drop())))
+    return step;
   const bool urgent = ledger.IsTight() && works() && ledger.DeletionsMustWait() && attempted_ &&
                       attempted_->changes != core_.statistics().Sum().changes;
-  if (now < next_attempt_ && !urgent) return Round::kNone;
-  next_attempt_ = now + kShortestRoundPause;
+  if (now < next_attempt_ && !urgent) return step;
+  next_attempt_ = now + kShortestPassPause;
   const State state{.changes = core_.statistics().Sum().changes,
-                    .keys = reclaimer->Keys(),
+                    .keys = keyspace::CountStoredKeys(core_.keyspace()),
                     .values_freed = tier_->live_tier().ValuesFreed(),
                     .limit = limit_.Limit(),
                     .drops = ledger.drops()};
-  // A pause, or keys that were still in memory, may have kept the last round from dropping. A
-  // follower never drops keys.
-  const bool may_drop_now = ledger.drops() && !can_drop() && DiskCandidates::MayExist(core_) &&
-                            (core_.role() == nullptr || core_.role()->TryPermit() != nullptr);
+  // Keys that were still in memory may have become cold.
+  const bool may_drop_now = may_drop && !can_drop() && DiskCandidates::MayExist(core_);
   const bool unchanged = std::exchange(attempted_, state) == state;
-  return unchanged && ledger.can_reclaim() && !may_drop_now ? Round::kNone : round;
+  return unchanged && ledger.can_reclaim() && !may_drop_now ? step : Work::kThoroughPass;
 }
 
-// A collection gives up its removed pages only when it is written, so a thorough round begins with
-// a snapshot. If that finds no room, the compaction may still make some.
-Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
+// A collection gives up its removed pages only when it is written, so the pass begins with a
+// snapshot. If that finds no room, the steps may still make some.
+Status DiskReclaim::RunThoroughPass(SteadyEvictor& evictor) {
   const Workspace sizes = limit_.Ledger().workspace();
   const snapshot::LiveTierFigures figures = tier_->live_tier().Figures();
   {
@@ -236,61 +238,73 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
     running_ = {.tier_bytes = figures.disk_bytes, .compacted_bytes = figures.compacted_bytes};
     tier_->live_tier().SetTableBytes(sizes.TableBytes());
   }
-  limit_.meter().BeginLoan(DiskMeter::Borrower::kCompaction);
-  const bool thorough = round == Round::kThorough;
-  if (thorough && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
-  const auto postponable = [&](uint64_t live_bytes) {
-    return thorough ? 0 : limit_.Ledger().ForDeadStrings(live_bytes);
-  };
-  const Result<bool> dropped_enough =
-      reclaimer.Round({.cleaner = {.range_bytes = sizes.RangeBytes(),
-                                   .room = [this](uint64_t wanted) { return PrepareStep(wanted); },
-                                   .after_job = [this] { return GoOn(); },
-                                   .postponable = postponable},
-                       .sweeps_hints = thorough,
-                       .ledger = [this] { return limit_.Ledger(); },
-                       .go_on = [this] { return GoOn(); }});
-  can_drop_.store(dropped_enough.value_or(can_drop()));
-  Status outcome = dropped_enough ? Status() : std::unexpected(dropped_enough.error());
-  if (outcome && thorough) outcome = Snapshot();
-  if (outcome && thorough) outcome = ReleaseCheckpoints(&DiskLedger::LacksVolumeForNextCompaction);
-  limit_.meter().EndLoan(DiskMeter::Borrower::kCompaction);
-  lacked_room_ = !outcome && outcome.error().code == ErrorCode::kNoSpace;
+  SetBorrowing(true);
+  const bool takes_snapshots = requested_ || limit_.Ledger().IsStuckOnVolume();
+  if (takes_snapshots && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
+  Status outcome = [&]() -> Status {
+    const snapshot::RangeCleaner::Pass pass(tier_->live_tier(), sizes.RangeBytes());
+    evictor.BeginThoroughPass();
+    while (!HF_TRY(RunStep(evictor))) KeepUp(evictor);
+    return {};
+  }();
+  if (outcome && takes_snapshots) outcome = Snapshot();
+  if (outcome && takes_snapshots)
+    outcome = ReleaseCheckpoints(&DiskLedger::LacksVolumeForNextCompaction);
   const MutexLock lock(mutex_);
   running_.reset();
-  if (outcome) ++rounds_;
   return outcome;
 }
 
-// After a failure, rounds take over and report what is wrong. A step often seems due only because
-// the last measurement is older than the previous step.
-void DiskReclaim::RunWithoutLoan(Round round, TierReclaimer& reclaimer) {
+// Returns true if the step has ended a pass. It often seems due only because the last measurement
+// is older than the previous step.
+Result<bool> DiskReclaim::RunStep(SteadyEvictor& evictor) {
   limit_.meter().Measure();
   const DiskLedger ledger = limit_.Ledger();
-  const snapshot::RangeCleaner::Hooks cleaner{
-      .range_bytes = ledger.workspace().RangeBytes(),
-      .room = [this](uint64_t wanted) { return MakeRoomWithoutLoan(wanted); }};
-  bool ends_pass = false;
-  if (round == Round::kStep && ledger.HasLimit() && ledger.drops() && ledger.StepDue()) {
-    ends_pass = reclaimer.Step(ledger, cleaner, [&]() -> Status {
-      if (!limit_.Ledger().HasRelaxedSince(ledger)) return GoOn();
-      return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
-    });
-  }
-  reclaimer.KeepUp(cleaner);
+  const bool is_due = ledger.HasLimit() && ledger.StepDue(/*may_drop=*/true);
+  if (!is_due && !borrows_) return false;
+  if (ledger.LacksVolume()) SetBorrowing(true);
+  const bool drops = ledger.drops() && ledger.usage().tier > ledger.FullTierBytes();
+  const auto has_relaxed = [&] { return drops && limit_.Ledger().HasRelaxedSince(ledger); };
+  const Result<SteadyEvictor::Outcome> outcome = evictor.Step(
+      {.room_bytes = ledger.TierCapacity(),
+       .full_bytes = ledger.FullTierBytes(),
+       .least_bytes = drops ? std::optional(ledger.LeastLiveBytes()) : std::nullopt,
+       .is_due = is_due},
+      {.range_bytes = ledger.workspace().RangeBytes(),
+       .room =
+           [this](uint64_t wanted_bytes) { return MakeRoom(wanted_bytes, /*may_borrow=*/true); },
+       .after_job = [&]() -> Status {
+         if (!has_relaxed()) return GoOn();
+         return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
+       }});
+  can_drop_.store(evictor.can_drop());
+  if (!outcome && outcome.error().code == ErrorCode::kUnavailable && has_relaxed()) return false;
+  if (!HF_TRY(outcome).ends_pass) return false;
   const MutexLock lock(mutex_);
-  if (ends_pass) ++rounds_;
-  may_be_due_ = true;
+  ++passes_;
+  return true;
+}
+
+// The upkeep can wait, so it does not borrow the reserve. Its errors are left for a step to report.
+void DiskReclaim::KeepUp(SteadyEvictor& evictor) {
+  const auto room = [this](uint64_t bytes) { return MakeRoom(bytes, /*may_borrow=*/false); };
+  static_cast<void>(evictor.cleaner().KeepUp(
+      {.range_bytes = limit_.Ledger().workspace().RangeBytes(), .room = room}));
+}
+
+void DiskReclaim::SetBorrowing(bool borrows) {
+  if (std::exchange(borrows_, borrows) == borrows) return;
+  if (borrows) return limit_.meter().BeginLoan(DiskMeter::Borrower::kCompaction);
+  limit_.meter().EndLoan(DiskMeter::Borrower::kCompaction);
 }
 
 void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started) {
   limit_.meter().Measure();
   const Steady::time_point ended = Steady::now();
-  // On a full volume, what was deleted during the round must not wait long for the next one.
-  const Steady::duration longest =
-      lacked_room_ || limit_.Ledger().IsStuckOnVolume() ? kFullVolumePause : kLongestRoundPause;
+  // On a full volume, what was deleted during the pass must not wait long for the next one.
+  const std::chrono::seconds longest{lacked_room_ || limit_.Ledger().IsStuckOnVolume() ? 2 : 60};
   next_attempt_ =
-      ended + std::clamp<Steady::duration>(4 * (ended - started), kShortestRoundPause, longest);
+      ended + std::clamp<Steady::duration>(4 * (ended - started), kShortestPassPause, longest);
   if (!GoOn()) return;
   const bool worked_before = works_.exchange(outcome.has_value());
   limit_.Follow();
@@ -365,39 +379,27 @@ void DiskReclaim::RemoveLeftoverTables() {
   next_removal_ = Steady::now() + kPause;
 }
 
-// A step is tried even if it may not fit, because its output can be far smaller than its input.
-Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
+// A job is tried even if it may not fit, because its output can be far smaller than its input. If
+// it fails, the next one may borrow all that a compaction can get.
+Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes, bool may_borrow) {
   HF_TRY_STATUS(GoOn());
   const DiskLedger ledger = MeasureForJob(wanted_bytes);
-  if (ledger.ForJob() >= wanted_bytes && !ledger.SnapshotPrecedesJobs()) return ledger.ForJob();
-  Status released;
-  if (ledger.SnapshotFreesSpace()) released = SnapshotForJob(wanted_bytes);
-  if (released) {
-    released = ReleaseCheckpoints(
-        [wanted_bytes](const DiskLedger& now) { return now.LacksVolumeForJob(wanted_bytes); });
+  const uint64_t at_hand =
+      std::min(ledger.ForJob(), borrows_ ? UINT64_MAX : ledger.ForJobWithoutLoan());
+  if (at_hand < wanted_bytes || ledger.SnapshotPrecedesJobs()) {
+    Status released;
+    if (ledger.SnapshotFreesSpace()) released = SnapshotForJob(wanted_bytes);
+    if (released && may_borrow) {
+      released = ReleaseCheckpoints(
+          [wanted_bytes](const DiskLedger& now) { return now.LacksVolumeForJob(wanted_bytes); });
+    }
+    if (!released && released.error().code != ErrorCode::kNoSpace)
+      return std::unexpected(std::move(released).error());
+    limit_.meter().Measure();
+    if (may_borrow && limit_.Ledger().ForJobWithoutLoan() < wanted_bytes) SetBorrowing(true);
   }
-  if (!released && released.error().code != ErrorCode::kNoSpace)
-    return std::unexpected(std::move(released).error());
-  limit_.meter().Measure();
-  return limit_.Ledger().ForJob();
-}
-
-Result<uint64_t> DiskReclaim::MakeRoomWithoutLoan(uint64_t wanted_bytes) {
-  HF_TRY_STATUS(GoOn());
-  DiskLedger ledger = MeasureForJob(wanted_bytes);
-  const auto room = [&ledger] { return std::min(ledger.ForJobWithoutLoan(), ledger.ForJob()); };
-  if (room() < wanted_bytes && ledger.SnapshotFreesSpace()) {
-    HF_TRY_STATUS(SnapshotForJob(wanted_bytes));
-    ledger = limit_.Ledger();
-  }
-  if (ledger.ForJobWithoutLoan() >= wanted_bytes) return room();
-  return MakeError(ErrorCode::kNoSpace, "the volume is too full");
-}
-
-// A step that does not fit into its room is too rare to plan for. The round then fails, and the
-// next one may borrow all that a compaction can get.
-Result<uint64_t> DiskReclaim::PrepareStep(uint64_t wanted_bytes) {
-  const uint64_t room = HF_TRY(MakeRoom(wanted_bytes));
+  const uint64_t room = limit_.Ledger().ForJob();
+  if (!borrows_) return std::min(room, limit_.Ledger().ForJobWithoutLoan());
   if (limit_.meter().LendForStep(lacked_room_ ? DiskUsage::kUnlimited : room)) return room;
   return MakeError(ErrorCode::kNoSpace, "another program is filling the disk");
 }

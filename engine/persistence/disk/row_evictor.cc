@@ -46,7 +46,7 @@ uint64_t BytesOfRangesIn(const std::vector<snapshot::RangeCleaner::RowRange>& ra
 
 Result<RowEvictor::Outcome> RowEvictor::Step(DiskCandidates& candidates,
                                              const std::optional<EvictionThreshold>& threshold,
-                                             const StepHooks& hooks, bool merges) {
+                                             const StepHooks& hooks) {
   const uint64_t range_bytes = hooks.cleaner.range_bytes;
   if (pass_.empty() && cleaner_.RowRanges(range_bytes).size() < kLeastPlannedRanges)
     HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
@@ -73,14 +73,13 @@ Result<RowEvictor::Outcome> RowEvictor::Step(DiskCandidates& candidates,
                         static_cast<double>(BytesOfRangesIn(ranges, {}, std::nullopt) + 1);
   outcome.ends_pass = next_ == pass_.size();
   if (deletion && deletion->keys > 0) HF_TRY_STATUS(hooks.land_deletions());
-  if (merges) {
-    HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
-    for (const auto& [from, end] : taken)
-      outcome.freed_bytes += HF_TRY(cleaner_.MergeRows(from, end, hooks.cleaner));
-  }
+  HF_TRY_STATUS(cleaner_.DrainRows(hooks.cleaner));
+  for (const auto& [from, end] : taken)
+    outcome.freed_bytes += HF_TRY(cleaner_.MergeRows(from, end, hooks.cleaner));
+  if (outcome.ends_pass) cleaner_.EndRows();
   if (!deletion) return outcome;
   outcome.deleted_keys = deletion->keys;
-  // The sweeps free the space of large keys later, and a later pass that of unmerged rows.
+  outcome.value_ids = std::move(deletion->value_ids);
   outcome.freed_bytes = std::max(outcome.freed_bytes, deletion->bytes);
   return outcome;
 }
@@ -106,6 +105,7 @@ void RowEvictor::PlanPass(const std::vector<snapshot::RangeCleaner::RowRange>& r
   pass_.clear();
   for (const auto& [rank, interval] : by_rank) pass_.push_back(interval);
   next_ = 0;
+  cleaner_.BeginRows();
 }
 
 // Returns where it has stopped. That is before `end` if large keys have freed much more than their
@@ -114,7 +114,7 @@ Result<RowEvictor::Position> RowEvictor::DeleteBetween(snapshot::RowPosition fro
                                                        Deletion& deletion) {
   const auto take = [&](DiskCandidates::Key key) {
     if (deletion.threshold.Chooses(key, kWeightOfTiesInRows) &&
-        !snapshot::EvictionStep::IsSeparateString(tier_, key.string_id))
+        !snapshot::EvictionStep::IsInPieceTables(tier_, key.value_id))
       deletion.chosen.push_back(std::move(key));
   };
   const auto go_on = [&](size_t) -> Result<bool> {
@@ -141,13 +141,17 @@ Result<RowEvictor::Position> RowEvictor::DeleteBetween(snapshot::RowPosition fro
 // A deleted key takes memory until its deletion has landed.
 Status RowEvictor::DeleteChosen(Deletion& deletion) {
   constexpr uint64_t kDeletionsPerLanding = 4096;
-  HF_TRY_STATUS(deletion.hooks.go_on());
+  HF_TRY_STATUS(deletion.hooks.cleaner.after_job());
   if (deletion.chosen.empty()) return {};
   uint64_t rows = 0;
   deletion.candidates.Delete(deletion.chosen, [&](const DiskCandidates::Key& key) {
     ++deletion.keys;
     deletion.bytes += key.bytes;
-    rows += key.is_in_row ? 1 : 0;
+    if (key.value_id == 0) {
+      ++rows;
+    } else {
+      deletion.value_ids.push_back(key.value_id);
+    }
     return true;
   });
   deletion.chosen.clear();

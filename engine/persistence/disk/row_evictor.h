@@ -1,6 +1,6 @@
-// The part of a cache's step that frees space in the tables of rows. It takes a few ranges
-// of keys, deletes their keys below the threshold, and merges these ranges into the bottom level.
-// It leaves the separate strings to the SteadyEvictor, which owns it.
+// The part of a step that frees space in the tables of rows. It takes a few ranges of keys, deletes
+// their keys below the threshold, and merges these ranges into the bottom level. It leaves the
+// values in piece tables to the SteadyEvictor, which owns it.
 //
 // One thread uses it, and holds no lock. After an error the step can be repeated.
 #pragma once
@@ -20,8 +20,7 @@
 namespace holdfast {
 
 struct StepHooks {
-  snapshot::RangeCleaner::Hooks cleaner;
-  std::function<Status()> go_on;           // It is called often, and an error ends the step.
+  snapshot::RangeCleaner::Hooks cleaner;   // It has both functions. `after_job` is called often.
   std::function<Status()> land_deletions;  // It returns when the tier has all deletions.
 };
 
@@ -30,9 +29,10 @@ class RowEvictor {
   struct Outcome {
     uint64_t deleted_keys = 0;
     uint64_t freed_bytes = 0;
-    uint64_t taken_bytes = 0;  // The ranges had this size.
-    double taken_share = 0;    // They were this share of all rows.
-    bool ends_pass = false;    // They were the last ones.
+    uint64_t taken_bytes = 0;              // The ranges had this size.
+    double taken_share = 0;                // They were this share of all rows.
+    bool ends_pass = false;                // They were the last ones.
+    std::vector<uint64_t> value_ids = {};  // The deleted keys had these values in `chunks`.
   };
 
   RowEvictor(keyspace::Keyspace& keyspace, snapshot::LiveTier& tier,
@@ -40,10 +40,10 @@ class RowEvictor {
       : keyspace_(keyspace), tier_(tier), cleaner_(cleaner), random_(random) {}
 
   // Without a threshold, it deletes no key, and frees only outdated rows.
-  // Without `merges`, the deleted rows keep their space until a later pass.
   Result<Outcome> Step(DiskCandidates& candidates,
-                       const std::optional<EvictionThreshold>& threshold, const StepHooks& hooks,
-                       bool merges);
+                       const std::optional<EvictionThreshold>& threshold, const StepHooks& hooks);
+  // The next step begins a new pass.
+  void Restart() { next_ = pass_.size(); }
 
  private:
   using Position = std::optional<snapshot::RowPosition>;  // Null lies behind all rows.
@@ -57,6 +57,7 @@ class RowEvictor {
     const EvictionThreshold& threshold;
     const StepHooks& hooks;
     std::vector<DiskCandidates::Key> chosen = {};
+    std::vector<uint64_t> value_ids = {};
     uint64_t keys = 0;
     uint64_t bytes = 0;
     uint64_t landed_keys = 0;

@@ -1,6 +1,6 @@
 // A discrete-time model of a store with `max-disk` or a small volume. The real DiskLedger,
 // ReservePlan, WriterPacer and HoldTimeout make the decisions. The functions that ask them have the
-// names of those in DiskLimit, DiskReclaim and TierReclaimer, and have to follow changes to these.
+// names of those in DiskLimit, DiskReclaim and SteadyEvictor, and have to follow changes to these.
 //
 // The caller plays the reclaiming thread, and everything else advances while that thread waits.
 // Data is a fluid, all keys have one size, and one checkpoint is kept. RocksDB's own
@@ -52,7 +52,6 @@ class DiskControlModel {
     double admitted = 0;
     double live_before_deletion = 0;  // It is 0 unless a deletion has begun in this tick.
     uint64_t snapshots = 0;
-    uint64_t rounds = 0;
     uint64_t steps = 0;
     DiskAdmission admission = DiskAdmission::kOpen;
   };
@@ -70,8 +69,7 @@ class DiskControlModel {
             .usage = usage_,
             .outside_after_snapshot = outside_after_snapshots_.front(),
             .kept = std::min(std::ranges::min(outside_after_snapshots_), usage_.outside),
-            .claimed = Whole(claimed_),
-            .evicts_in_steps = in_steps_};
+            .claimed = Whole(claimed_)};
   }
   DiskLedger Ledger() const { return DiskLedger(Inputs()); }
 
@@ -83,12 +81,12 @@ class DiskControlModel {
   // This is one iteration of DiskReclaim::Loop. It takes at least one tick.
   void Loop() {
     Tick();
-    in_steps_ = EvictsInSteps(Ledger());
     const DiskLedger ledger = Ledger();
     if (!ledger.HasLimit()) return;
-    stepping_ = in_steps_ && ledger.StepDue();
-    if (stepping_) RunStep();
-    if (!in_steps_ && RoundDue(ledger)) RunRound();
+    const bool is_thorough = ThoroughPassDue(ledger);
+    stepping_ = is_thorough || ledger.StepDue(/*may_drop=*/true);
+    if (is_thorough) RunThoroughPass();
+    if (stepping_) RunStep(/*is_thorough=*/false);
     KeepUp();
   }
 
@@ -122,9 +120,9 @@ class DiskControlModel {
     Save();
     if (seen_.now_ms >= next_watch_ms_) Watch();
     seen_.files = std::max(seen_.files, Files() + seen_.history);
-    // Only snapshots, rounds and deletions may borrow the reserve. The log waits for the room that
-    // they have taken, which the model treats as a short extension of the loan.
-    if (saving_ != Saving::kNo || in_round_ || has_deleted) loan_ends_ms_ = seen_.now_ms + 100;
+    // Only snapshots, some steps and deletions may borrow the reserve. The log waits for the room
+    // that they have taken, which the model treats as a short extension of the loan.
+    if (saving_ != Saving::kNo || borrows_ || has_deleted) loan_ends_ms_ = seen_.now_ms + 100;
     if (seen_.now_ms <= loan_ends_ms_) reserve_ = std::clamp(reserve_ + Free(), 0.0, reserve_);
     seen_.free = Free();
     seen_.live = Keys();
@@ -187,7 +185,7 @@ class DiskControlModel {
   void Kill(double bytes) {
     if (bytes <= 0) return;
     const double share = bytes / Live();
-    strings_.unmerged += share * (strings_.bytes - strings_.unmerged - tolerated_);
+    strings_.unmerged += share * (strings_.bytes - strings_.unmerged);
     strings_.live -= share * strings_.live;
     rows_.live -= share * rows_.live;
   }
@@ -234,7 +232,7 @@ class DiskControlModel {
     if (settings_.keeps_history) seen_.history += saved_log_;
     replaced_ = std::exchange(replaced_since_linking_, 0);
     ++seen_.snapshots;
-    if (!in_round_) ++jobs_;
+    if (!borrows_) ++jobs_;
     Measure();
     std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
     outside_after_snapshots_.front() = Whole(replaced_ - std::exchange(strings_since_linking_, 0));
@@ -249,7 +247,6 @@ class DiskControlModel {
     usage_ = {.total = Whole(Files()),
               .tier = Whole(rows_.bytes + spilled_) + pieces,
               .unmerged = Whole(std::min(rows_.unmerged, rows_.bytes) + spilled_) + unmerged_pieces,
-              .strings = pieces,
               .newest = Whole(newest_),
               .outside = Whole(log_ + replaced_),
               .pending = Whole(dirty_),
@@ -262,7 +259,7 @@ class DiskControlModel {
     seen_.history = std::min(seen_.history, static_cast<double>(Ledger().ForHistory()));
     usage_.history = Whole(seen_.history);
     usage_.free = Whole(Free());
-    if (!in_round_ && saving_ == Saving::kNo) {
+    if (!borrows_ && saving_ == Saving::kNo) {
       const auto target =
           static_cast<double>(ReservePlan{usage_}.ReserveTarget(ReserveLoan::kNone));
       reserve_ = std::min(target, reserve_ + std::max(Free(), 0.0));
@@ -289,25 +286,15 @@ class DiskControlModel {
                                                   now, grant.largest_step));
     deletion_bound_ = bound_ + static_cast<double>(ledger.ForDeletionsOnVolume());
     deletion_burst_ = static_cast<double>(ledger.ForDeletions());
-    holds_deletions_ = (in_round_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();
-    if (ledger.SnapshotDue(in_round_ || stepping_)) StartSave();
+    holds_deletions_ = (borrows_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();
+    if (ledger.SnapshotDue(stepping_)) StartSave();
     const int64_t open_ms = last_write_ms_ == seen_.now_ms ? 20 : 100;
     next_watch_ms_ =
         seen_.now_ms + (seen_.admission == DiskAdmission::kOpen ? open_ms : pacer_.pause().count());
   }
 
-  uint64_t LiveBytes() const { return std::min(Whole(Keys() * bytes_per_key_), usage_.tier); }
-
-  bool EvictsInSteps(const DiskLedger& ledger) const {
-    return steps_work_ && ledger.SuitsSteps(LiveBytes());
-  }
-
-  bool RoundDue(const DiskLedger& ledger) {
-    const bool left_too_much =
-        ledger.drops() && std::min(Whole(compacted_), usage_.tier) >
-                              ledger.TierCapacity() - ledger.TierCapacity() / 8;
-    if (ledger.CompactionDue() || left_too_much) return true;
-    if (!ledger.IsOverfull() || seen_.now_ms < next_attempt_ms_) return false;
+  bool ThoroughPassDue(const DiskLedger& ledger) {
+    if (!ledger.IsOverfull() || ledger.drops() || seen_.now_ms < next_attempt_ms_) return false;
     next_attempt_ms_ = seen_.now_ms + 1000;
     const std::pair state(seen_.admitted + deleted_, Whole(settings_.limit));
     return std::exchange(attempted_, state) != state;
@@ -320,23 +307,18 @@ class DiskControlModel {
   }
 
   uint64_t RoomForJob() const {
-    return std::min(Ledger().ForJob(), in_round_ ? UINT64_MAX : Ledger().ForJobWithoutLoan());
+    return std::min(Ledger().ForJob(), borrows_ ? UINT64_MAX : Ledger().ForJobWithoutLoan());
   }
 
-  // Returns 0 if the job must not run.
-  double MakeRoom(double wanted) {
+  double MakeRoom(double wanted, bool may_borrow = true) {
     Measure();
-    if ((RoomForJob() < Whole(wanted) && Ledger().SnapshotFreesSpace()) ||
-        (in_round_ && Ledger().SnapshotPrecedesJobs())) {
+    if (RoomForJob() < Whole(wanted) || Ledger().SnapshotPrecedesJobs()) {
       claimed_ = wanted;
-      Snapshot();
+      if (Ledger().SnapshotFreesSpace()) Snapshot();
       claimed_ = 0;
+      if (may_borrow && Ledger().ForJobWithoutLoan() < Whole(wanted)) borrows_ = true;
     }
-    if (!in_round_ && Ledger().ForJobWithoutLoan() < Whole(wanted)) {
-      steps_work_ = steps_work_ && !stepping_;
-      return 0;
-    }
-    return static_cast<double>(RoomForJob() + 1);
+    return static_cast<double>(RoomForJob());
   }
 
   // The inputs are assumed to be linked by a checkpoint for as long as any table is.
@@ -355,32 +337,42 @@ class DiskControlModel {
     tables.bytes -= input - output;
   }
 
-  // The oldest tables have twice the average share of dead strings. The job deletes `victims` of
-  // the live ones, and the rows of their keys die as well.
-  void CleanOldest(double victims) {
-    if (strings_.live < 1) return Rewrite(strings_, strings_.bytes, 0);
+  // The oldest tables have twice the average share of dead and of unmerged strings. The job deletes
+  // `victims` of the live ones, and the rows of their keys die as well. Returns what it has taken.
+  double CleanOldest(double victims, bool is_thorough) {
+    MakeRoom(std::min(strings_.bytes, Range() / 2));
+    if (const double bytes = strings_.bytes; strings_.live < 1) {
+      strings_.unmerged = 0;
+      Rewrite(strings_, bytes, 0);
+      return bytes;
+    }
     const double dead = strings_.bytes - strings_.live;
-    const double dead_share = std::min(2 * dead / strings_.bytes, 0.9);
-    const double table = Table();
-    const double input =
-        std::min(std::min(table, strings_.live) / (1 - dead_share), strings_.bytes);
+    const double factor = is_thorough ? strings_.bytes / std::max(untaken_strings_, 1.0) : 2;
+    const double dead_share = std::min(factor * dead / strings_.bytes, 0.9);
+    const double input = std::min(std::min(Table(), strings_.live) / (1 - dead_share), strings_.bytes);
     const double freed = std::min(dead, input * dead_share);
     const double deleted = dead_share > 0.5 ? 0 : (input - freed) * victims;
     if (deleted > 0) seen_.live_before_deletion = Keys();
-    rows_.live -= rows_.live * deleted / strings_.live;
+    if (deleted > 0) rows_.live -= rows_.live * deleted / strings_.live;
     strings_.live -= deleted;
-    strings_.unmerged -= strings_.unmerged * input / strings_.bytes;
-    tolerated_ -= std::min(tolerated_, freed);
+    strings_.unmerged -= strings_.unmerged * std::min(factor * input / strings_.bytes, 1.0);
+    if (freed + deleted < 0.03 * input) {
+      Tick();
+      return input;
+    }
     Rewrite(strings_, input, input - freed - deleted);
+    return input;
   }
 
   double Range() const { return static_cast<double>(Ledger().workspace().RangeBytes()); }
 
-  // The new tables are divided among the ranges, and then merged once more within these.
-  void Drain() {
+  // The new tables are divided among the ranges, and then merged once more within these. The
+  // upkeep gives up if it lacks room.
+  void Drain(bool is_upkeep) {
     for (double left = newest_; left >= 1;) {
-      const double room = MakeRoom(std::min(left, 2 * Range()));
-      if (room == 0) return;
+      const double wanted = std::min(left, Range());
+      const double room = MakeRoom(wanted, !is_upkeep);
+      if (is_upkeep && room < wanted) return;
       const double bytes = std::min({left, 2 * Range(), std::max(room, Range() / 2)});
       Rewrite(rows_, bytes, bytes);
       newest_ -= bytes;
@@ -388,114 +380,84 @@ class DiskControlModel {
       for (double unpushed = bytes; unpushed > 0;) {
         const double part = std::min(unpushed, Range() / 2);
         unpushed -= part;
-        if (MakeRoom(part) == 0) return;
+        if (MakeRoom(part, !is_upkeep) < part && is_upkeep) return;
         Rewrite(rows_, part, part);
       }
     }
   }
 
   void KeepUp() {
-    if (newest_ > Range() && Ledger().NeedsSmallJobs(false)) Drain();
+    if (newest_ > Range() && Ledger().NeedsSmallJobs(false)) Drain(/*is_upkeep=*/true);
   }
 
   // The next ranges have twice the average share of dead rows. Listing their keys is twice as fast
-  // as rewriting them.
-  void CleanRows(double victims) {
+  // as rewriting them. Returns what it has taken.
+  double CleanRows(double victims, bool is_thorough) {
     const double input = std::min(2 * Range(), rows_.bytes);
-    const double dead = std::min(2 * (rows_.bytes - rows_.live) / rows_.bytes, 1.0) * input;
-    const double freed = std::min(dead, rows_.bytes - rows_.live);
+    const double factor = is_thorough ? rows_.bytes / std::max(untaken_rows_, 1.0) : 2;
+    const double share = std::min(factor * input / (rows_.bytes + 1), 1.0);
+    const double freed = std::min(share * (rows_.bytes - rows_.live), input);
     const double deleted = (input - freed) * victims;
     if (deleted > 0) seen_.live_before_deletion = Keys();
     rows_.live -= deleted;
     const double ticks = deleted > 0 ? std::ceil(input / settings_.compaction_speed / 2) : 0;
     for (int tick = 0; tick < static_cast<int>(ticks); ++tick) Tick();
     Land();
-    Drain();
+    Drain(/*is_upkeep=*/false);
+    const double merged = share * std::max(rows_.unmerged - newest_, 0.0);
     for (int range = 0; range < 2; ++range) {
-      if (MakeRoom(input / 2) == 0) return;
-      rows_.unmerged -= rows_.unmerged * std::min(input / rows_.bytes, 1.0);
+      MakeRoom(input / 2);
+      rows_.unmerged -= merged / 2;
       Rewrite(rows_, input / 2, (input - freed - deleted) / 2);
     }
+    return input;
   }
 
-  // The step has sampled the sizes of the keys. The rows of a cache of strings are cleaned once in
-  // a pass, when the keys of about half of them are gone.
-  void RunStep() {
+  // The sample of a step is exact here. Rows and strings make their passes at the same pace.
+  void RunStep(bool is_thorough) {
     Measure();
-    if (!Ledger().StepDue()) return;
-    ++seen_.steps;
-    bytes_per_key_ = 1;
-    compacted_ = Keys();
-    if (LiveBytes() > Ledger().MostSteppedBytes()) return;
-    const auto deletes = [this] { return LiveBytes() > Ledger().LeastLiveBytes(); };
-    if (settings_.strings == 0) return CleanRows(deletes() ? 0.45 : 0);
-    if (rows_.bytes > 1.5 * rows_.live) CleanRows(0);
-    CleanOldest(deletes() && strings_.live >= 0.875 * strings_.bytes ? 0.5 : 0);
-  }
-
-  void Drop() {
     const DiskLedger ledger = Ledger();
-    const double share = EvictsInSteps(ledger) ? 0 : ledger.ShareToDrop(LiveBytes());
-    if (share == 0) return;
-    seen_.live_before_deletion = Keys();
-    Land();
-    // Listing the keys is eight times as fast as rewriting their data.
-    const double ticks = std::ceil(Live() / settings_.compaction_speed / 8);
-    const double each = share * Live() / ticks;
-    for (int tick = 0; tick < static_cast<int>(ticks); ++tick) {
-      Kill(std::min(each, Live()));
-      Tick();
+    if (!is_thorough && !ledger.StepDue(/*may_drop=*/true)) return;
+    ++seen_.steps;
+    if (ledger.LacksVolume()) borrows_ = true;
+    const auto least = static_cast<double>(ledger.LeastLiveBytes());
+    const double live = std::min(Keys(), Tier() + spilled_);
+    const bool deletes = ledger.drops() && live > least;
+    const double excess = deletes ? 1 - least / live : 0;
+    const bool has_strings = is_thorough ? untaken_strings_ >= 1 : strings_.bytes >= 1;
+    if (!has_strings || (lag_of_rows_ > 0 && (!is_thorough || untaken_rows_ >= 1))) {
+      const double bytes = rows_.bytes + 1;
+      const double taken =
+          CleanRows(deletes && strings_.bytes < 1 ? std::max(0.45, excess) : 0, is_thorough);
+      lag_of_rows_ = has_strings ? lag_of_rows_ - taken / bytes : 0;
+      untaken_rows_ -= taken + 1;
+    } else {
+      const double bytes = strings_.bytes;
+      const bool is_wasteful = strings_.live < 0.875 * bytes;
+      const double taken =
+          CleanOldest(deletes && !is_wasteful ? std::max(0.5, excess) : 0, is_thorough);
+      lag_of_rows_ += taken / bytes;
+      untaken_strings_ -= taken;
     }
+    if (!is_thorough && std::exchange(borrows_, false)) ++jobs_;
   }
 
-  void CompactRows() {
-    Drain();
-    const double input = rows_.bytes - newest_;
-    const double freed = std::min(rows_.bytes - rows_.live, input);
-    const double unmerged = std::max(rows_.unmerged - newest_, 0.0);
-    const double ranges = std::ceil(input / Range());
-    for (int done = 0; done < static_cast<int>(ranges) && (unmerged >= 1 || freed >= 1); ++done) {
-      MakeRoom(input / ranges);
-      Rewrite(rows_, input / ranges, (input - freed) / ranges);
-      rows_.unmerged -= unmerged / ranges;
-      KeepUp();
-    }
-  }
-
-  void RunRound() {
+  void RunThoroughPass() {
     const int64_t started_ms = seen_.now_ms;
-    const bool is_thorough = Ledger().IsStuckOnVolume();
-    in_round_ = true;
-    if (is_thorough && log_ > 0) Snapshot();
-    Drop();
+    const bool takes_snapshots = Ledger().IsStuckOnVolume();
+    borrows_ = true;
+    if (takes_snapshots && log_ > 0) Snapshot();
     Land();
-    const double keys = Keys();
-    const double strings = strings_.bytes;
-    const double landed = seen_.admitted - dirty_;
-    double excess = strings - strings_.live - (settings_.drops ? 0.125 : 0.015) * strings;
-    CompactRows();
-    while (excess >= 1) {
-      const double dead = strings_.bytes - strings_.live;
-      if (dead < 1) break;
-      excess -= Table() * 2 * dead / strings_.bytes;
-      CleanOldest(0);
-      MakeRoom(Table());
-      if (strings_.live > (settings_.drops ? 0.875 : 0.985) * strings_.bytes) break;
-    }
-    // Only the tables that have landed during the round stay unsettled.
-    const double newer = (seen_.admitted - dirty_ - spilled_ - landed) * settings_.strings;
-    strings_.unmerged = std::min(std::max(newer, 0.0), strings_.bytes);
-    tolerated_ = std::min(strings_.bytes - strings_.live, strings_.bytes - strings_.unmerged);
-    compacted_ = Tier() - rows_.unmerged - strings_.unmerged - tolerated_;
-    bytes_per_key_ = keys > 0 ? compacted_ / keys : 0;
-    if (is_thorough) Snapshot();
-    in_round_ = false;
-    steps_work_ = true;
-    ++seen_.rounds;
+    untaken_rows_ = rows_.bytes;
+    untaken_strings_ = strings_.bytes;
+    while (untaken_rows_ >= 1 || untaken_strings_ >= 1) RunStep(/*is_thorough=*/true);
+    if (takes_snapshots) Snapshot();
+    borrows_ = false;
     ++jobs_;
     Measure();
+    const int64_t longest_ms = Ledger().IsStuckOnVolume() ? 2000 : 60'000;
     next_attempt_ms_ =
-        seen_.now_ms + std::clamp<int64_t>(4 * (seen_.now_ms - started_ms), 1000, 60'000);
+        seen_.now_ms + std::clamp<int64_t>(4 * (seen_.now_ms - started_ms), 1000, longest_ms);
     if (!Ledger().ExceedsOwnLimit()) return;
     save_is_scheduled_ = saving_ != Saving::kNo;
     StartSave();
@@ -507,7 +469,6 @@ class DiskControlModel {
 
   Tables rows_;
   Tables strings_;
-  double tolerated_ = 0;  // These strings were dead when their tables were settled.
   double dirty_ = 0;
   double spilled_ = 0;
   double newest_ = 0;         // These rows are in level 0.
@@ -544,12 +505,12 @@ class DiskControlModel {
   int skipped_ = 0;
   int64_t next_watch_ms_ = 0;
 
-  bool in_round_ = false;
-  bool in_steps_ = false;
+  bool borrows_ = false;
   bool stepping_ = false;
-  bool steps_work_ = true;
-  double compacted_ = 0;
-  double bytes_per_key_ = 0;
+  double lag_of_rows_ = 0;
+  // A thorough pass has yet to take so much.
+  double untaken_rows_ = 0;
+  double untaken_strings_ = 0;
   int64_t next_attempt_ms_ = 0;
   std::pair<double, uint64_t> attempted_;
 };

@@ -53,7 +53,7 @@ class DiskControlRun {
 
  private:
   static constexpr int64_t kLoadEndsMs = 100'000;
-  // A store whose data does not fit may pause for a minute before its last round.
+  // A store whose data does not fit may pause for a minute before its last pass.
   static constexpr int64_t kRestBeginsMs = 235'000;
   static constexpr int64_t kEndMs = 240'000;
 
@@ -146,7 +146,7 @@ class DiskControlRun {
     if (seen.now_ms > kLoadEndsMs || (full_ticks_ == 0 && share < 0.85)) return;
     ++full_ticks_;
     sum_of_full_shares_ += share;
-    Require(share >= 0.68, "A full cache loses as much as in a round.");
+    Require(share >= 0.68, "A full cache loses too much at once.");
     Require(seen.now_ms < kLoadEndsMs || sum_of_full_shares_ >= 0.77 * full_ticks_,
             "A full cache keeps less than 77% of the limit on average.");
   }
@@ -155,7 +155,7 @@ class DiskControlRun {
     const DiskControlModel::Observed& seen = state.seen;
     const bool is_refused = seen.admission == DiskAdmission::kRefused;
     Require(!is_refused || !settings_.drops, "A cache refuses writes.");
-    // A round shows what the deletions have freed.
+    // A pass shows what the deletions have freed.
     const double pass_ms = first_limit_ / settings_.compaction_speed * DiskControlModel::kTickMs;
     const double longest_ms =
         10'000 + 3 * pass_ms + 64.0 * static_cast<double>(settings_.publishing_ms);
@@ -166,7 +166,7 @@ class DiskControlRun {
     if (is_refused || settings_.offered == 0 || limit_is_new_ || seen.admitted > previous_.admitted)
       advanced_ms_ = seen.now_ms;
     const auto waited_ms = static_cast<double>(seen.now_ms - advanced_ms_);
-    // Near the limit of its data, a store may need two rounds to see whether a write still fits.
+    // Near the limit of its data, a store may need two passes to see whether a write still fits.
     Require(waited_ms <= longest_ms, "The writers do not advance.");
     const bool has_room = settings_.drops || most_staying_ < 0.88 * Limit();
     Require(!has_room || changes_limit_ || waited_ms <= 1100, "A writer waits for over a second.");
@@ -175,8 +175,8 @@ class DiskControlRun {
   void CheckRest(const State& state) {
     const DiskControlModel::Observed& seen = state.seen;
     if (seen.now_ms < kRestBeginsMs) return;
-    Require(seen.snapshots == previous_.snapshots && seen.rounds == previous_.rounds &&
-                seen.steps == previous_.steps && seen.files == previous_.files,
+    Require(seen.snapshots == previous_.snapshots && seen.steps == previous_.steps &&
+                seen.files == previous_.files,
             "An idle store does not come to rest.");
     const bool fits = settings_.drops || seen.live <= 0.95 * Limit();
     Require(!fits || seen.files <= Limit(), "An idle store stays above its limit.");
@@ -201,11 +201,11 @@ class DiskControlRun {
       failure_ += fmt::format(
           "{} ms: limit {} MB, files {:.1f}, free {:.1f}, live {:.1f}, tier {:.1f}, "
           "unmerged {:.1f}, outside {:.1f}, pending {:.1f}, job {:.1f}, admission {}, "
-          "snapshots {}, rounds {}, steps {}\n",
+          "snapshots {}, steps {}\n",
           seen.now_ms, limit / 1'000'000, percent(seen.files), percent(seen.free),
           percent(seen.live), percent(usage.tier), percent(usage.unmerged), percent(usage.outside),
           percent(usage.pending), percent(usage.compacting), static_cast<int>(seen.admission),
-          seen.snapshots, seen.rounds, seen.steps);
+          seen.snapshots, seen.steps);
     }
   }
 

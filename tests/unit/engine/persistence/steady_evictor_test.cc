@@ -1,4 +1,4 @@
-// Which keys the steps of a full cache delete, and when they give up. The tests hold for any share
+// Which keys the steps of a full cache delete, and what they free. The tests hold for any share
 // below the threshold from 0.25 to 0.45, and however the strings are divided among the landings.
 #include "engine/persistence/disk/steady_evictor.h"
 
@@ -6,31 +6,21 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "engine/keyspace/locked_shards.h"
-#include "engine/keyspace/shard_residency.h"
-#include "engine/tier/cold_tier.h"
-#include "tests/unit/engine/cold_store_fixture.h"
-#include "tests/unit/engine/execution/cold_groups_fixture.h"
+#include "tests/unit/engine/persistence/stepped_cache_fixture.h"
 
 namespace holdfast::engine_test {
 namespace {
 
-class SteadyEvictorTest : public ColdGroupsTest {
+class SteadyEvictorTest : public SteppedCacheTest {
  protected:
   static constexpr size_t kStringBytes = 10'000;
-  // This is so much that the size of no key is capped.
-  static constexpr uint64_t kRoomBytes = 100'000'000;
-  static constexpr uint64_t kRangeBytes = 200'000;
 
-  SteadyEvictorTest() { random_source_ = &one_number_; }
-
-  ColdTier& tier() { return *store_->store().cold_tier(); }
   uint64_t PieceBytes() { return tier().live_tier().Layout().piece_bytes; }
 
   // Each value begins with the name of its key.
@@ -65,55 +55,6 @@ class SteadyEvictorTest : public ColdGroupsTest {
     for (int n = 0; n < elements; ++n) Run(fmt::format("RPUSH {} {}", name, noise_));
   }
 
-  Status LandDeletions() {
-    keyspace::Keyspace& keyspace = store_->store().keyspace();
-    for (bool is_done = false; !is_done;) {
-      is_done = true;
-      for (keyspace::Shard& shard : keyspace.shards()) {
-        keyspace::LockedShards locks(keyspace);
-        locks.LockOne(shard);
-        keyspace.write_back().QueuePostponed(shard);
-        is_done = is_done && shard.residency->postponed().empty();
-      }
-      HF_TRY_STATUS(tier().WaitUntilLanded());
-    }
-    return {};
-  }
-  SteadyEvictor NewEvictor() {
-    return {store_->store().execution(), cleaner_.emplace(tier().live_tier())};
-  }
-  SteadyEvictor::Outcome Step(SteadyEvictor& evictor, uint64_t least_bytes = 0) {
-    return evictor
-        .Step({.room_bytes = kRoomBytes, .least_bytes = least_bytes, .most_bytes = kRoomBytes},
-              {.cleaner = {.range_bytes = kRangeBytes},
-               .go_on = [] { return Status(); },
-               .land_deletions = [this] { return LandDeletions(); }})
-        .value();
-  }
-  // Returns the number of keys that the steps have deleted. The tier's own thread may rewrite the
-  // tables of a step just before the step does, so the freed bytes of an outcome are not reliable.
-  template <typename IsDone>
-  int StepUntil(const IsDone& is_done) {
-    constexpr int kMostSteps = 200;
-    SteadyEvictor evictor = NewEvictor();
-    int deleted = 0;
-    for (int steps = 0; steps < kMostSteps; ++steps) {
-      const SteadyEvictor::Outcome outcome = Step(evictor);
-      deleted += static_cast<int>(outcome.deleted_keys);
-      if (is_done(deleted, outcome.works)) return deleted;
-    }
-    ADD_FAILURE() << "The steps do not end. They have deleted " << deleted << " keys.";
-    return deleted;
-  }
-  int EvictAtLeast(int keys) {
-    return StepUntil([keys](int deleted, bool /*works*/) { return deleted >= keys; });
-  }
-  void EvictUntilStepsGiveUp() {
-    StepUntil([](int /*deleted*/, bool works) { return !works; });
-  }
-
-  OneNumber one_number_;
-  std::optional<snapshot::RangeCleaner> cleaner_;
   const std::string noise_ = Noise(kStringBytes);
 };
 
@@ -159,31 +100,82 @@ TEST_F(SteadyEvictorTest, AVolatilePolicyDeletesNoKeyWithoutATtl) {
     MakeIdle("flag", 20'000);
     MakeIdle("page", 9000);
     Spill();
-    EvictUntilStepsGiveUp();
+    EvictAllCandidates();
     EXPECT_EQ(CountIntact("job", kJobs), kJobs);
     EXPECT_EQ(Left("flag"), kKeys);
-    EXPECT_LT(Left("page"), kKeys * 7 / 8);
+    EXPECT_EQ(Left("page"), 0);
     TearDown();
   }
 }
 
-// Each long string gets a table of its own. A pass takes two of them, and then the third.
-TEST_F(SteadyEvictorTest, StepsGiveUpAfterOnePassThatFreesNothing) {
+TEST_F(SteadyEvictorTest, ACacheCanDropOnlyIfTheKeysThatMustStayFit) {
   Open("volatile-lru");
-  for (int n = 0; n < 3; ++n) {
-    Run(fmt::format("SET job:{} {}", n, Noise(100'000)));
-    Spill();
-  }
+  FillStrings("job", 30);
+  Spill();
+  full_bytes_ = 60 * kStringBytes;
   SteadyEvictor evictor = NewEvictor();
-  EXPECT_FALSE(Step(evictor).works) << "No key has a TTL, so no pass is needed.";
-  const uint64_t before = PieceBytes();
-  for (const bool works : {true, false, true, false}) {
-    Run("SET small value EX 9000");
+  Step(evictor);
+  EXPECT_FALSE(evictor.can_drop()) << "No key has a TTL.";
+  for (const bool fits : {true, false}) {
+    FillStrings("page", 30, " EX 9000");
     Spill();
-    EXPECT_EQ(Step(evictor).works, works);
-    EXPECT_EQ(PieceBytes(), before);
+    full_bytes_ = (fits ? 60 : 15) * kStringBytes;
+    SteadyEvictor other = NewEvictor();
+    while (!Step(other).live_bytes) continue;
+    EXPECT_EQ(other.can_drop(), fits);
   }
-  EXPECT_EQ(Left("job"), 3);
+  EXPECT_EQ(Left("job"), 30);
+}
+
+// A pause or a primary is no failure, so the steps go on as before when that has ended.
+TEST_F(SteadyEvictorTest, AStepThatMayNotDeleteOnlyMerges) {
+  for (const auto& [begin, end] :
+       {std::pair("CLIENT PAUSE 900000 WRITE", "CLIENT UNPAUSE"), std::pair("", "")}) {
+    Open("allkeys-random");
+    for (int version = 0; version < 2; ++version) {
+      FillStrings("page", kKeys);
+      Spill();
+    }
+    WriteVerdict& verdict = store_->store().core().write_verdict();
+    const bool is_replica = std::string_view(begin).empty();
+    if (!is_replica) Run(begin);
+    verdict.Set(WriteVerdict::kHasPrimary, is_replica);
+    SteadyEvictor evictor = NewEvictor();
+    while (!Step(evictor).ends_pass) continue;
+    EXPECT_TRUE(evictor.can_drop());
+    EXPECT_LT(PieceBytes(), 3 * kKeys * kStringBytes / 2);
+    EXPECT_EQ(Left("page"), kKeys);
+    if (!is_replica) Run(end);
+    verdict.Set(WriteVerdict::kHasPrimary, false);
+    EXPECT_LT(EvictAtLeast(1), kKeys * 19 / 20);
+    TearDown();
+  }
+}
+
+TEST_F(SteadyEvictorTest, LargeStringsAndCollectionsAreFreedByTheStepThatDeletesThem) {
+  constexpr int kValues = 8;
+  constexpr int kElements = 120;
+  for (const bool are_lists : {false, true}) {
+    SCOPED_TRACE(are_lists);
+    Open("allkeys-lru");
+    tier().live_tier().SetTableBytes(kElements * kStringBytes);
+    for (int n = 0; n < kValues; ++n) {
+      if (are_lists) {
+        for (int i = 0; i < kElements; ++i)
+          Run(fmt::format("RPUSH page:{} {}", n, Noise(kStringBytes + i)));
+      } else {
+        Run(fmt::format("SET page:{} {}", n, Noise(kElements * kStringBytes)));
+      }
+      Spill();
+    }
+    const uint64_t before = PieceBytes();
+    const int deleted = EvictAtLeast(kValues / 2);
+    EXPECT_EQ(Left("page"), kValues - deleted);
+    const snapshot::LiveTierLayout layout = tier().live_tier().Layout();
+    EXPECT_LT(layout.piece_bytes - layout.dead_piece_bytes, before * 6 / 10);
+    EXPECT_EQ(layout.long_value_bytes, 0U);
+    TearDown();
+  }
 }
 
 TEST_F(SteadyEvictorTest, SmallKeysBelowTheThresholdAreDeletedToo) {
@@ -196,7 +188,7 @@ TEST_F(SteadyEvictorTest, SmallKeysBelowTheThresholdAreDeletedToo) {
   MakeIdle("stale", 9000);
   Spill();
   const int deleted =
-      StepUntil([this](int /*deleted*/, bool /*works*/) { return Left("stale") <= kNoise; });
+      StepUntil([this](int /*deleted*/, bool /*can_drop*/) { return Left("stale") <= kNoise; });
   EXPECT_GT(Left("page"), 0);
   EXPECT_GE(Left("fresh"), kKeys - kNoise);
   EXPECT_EQ(Left("page") + Left("stale") + Left("fresh"), kPages + 2 * kKeys - deleted);
@@ -209,7 +201,7 @@ TEST_F(SteadyEvictorTest, ALargeCollectionAmongStringsIsDeletedToo) {
   FillList("unused:0", 30);
   MakeIdle("unused", 9000, 1);
   Spill();
-  StepUntil([this](int /*deleted*/, bool /*works*/) { return Run("EXISTS unused:0") == "0"; });
+  StepUntil([this](int /*deleted*/, bool /*can_drop*/) { return Run("EXISTS unused:0") == "0"; });
   EXPECT_GT(Left("page"), 0);
 }
 
@@ -291,7 +283,6 @@ TEST_F(SteadyEvictorTest, AfterManyDeletionsAnEarlierSampleCostsNoKey) {
   SteadyEvictor evictor = NewEvictor();
   EXPECT_GT(Step(evictor, kLeastBytes).live_bytes.value_or(0), kLeastBytes);
   ForEach("DEL", "page");
-  ASSERT_TRUE(LandDeletions());
   const int left = Left("page", kStrings);
   for (int steps = 0; steps < 4; ++steps) Step(evictor, kLeastBytes);
   EXPECT_EQ(Left("page", kStrings), left);
@@ -306,17 +297,13 @@ TEST_F(SteadyEvictorTest, ASampleServesSeveralStepsUnlessTheWorthsChange) {
   for (uint64_t steps = 0; steps < kSteps; ++steps) Step(evictor, kRoomBytes);
   EXPECT_LT(evictor.samples_taken(), kSteps);
   for (const char* policy : {"allkeys-lru", "allkeys-lfu", "allkeys-lru"}) {
-    uint64_t before = evictor.samples_taken();
+    const uint64_t before = evictor.samples_taken();
     ASSERT_EQ(Run(fmt::format("CONFIG SET maxmemory-policy {}", policy)), "OK");
     Step(evictor, kRoomBytes);
-    EXPECT_EQ(evictor.samples_taken(), ++before);
-    evictor.ForgetSample();
-    Step(evictor, kRoomBytes);
-    EXPECT_EQ(evictor.samples_taken(), ++before);
+    EXPECT_EQ(evictor.samples_taken(), before + 1);
   }
 }
 
-// The rows are less than a quarter of the tier, so they are merged only because many are dead.
 TEST_F(SteadyEvictorTest, OutdatedRowsAmongLongStringsAreFreed) {
   constexpr size_t kBytes = 1000;
   Open("allkeys-lru");
@@ -350,8 +337,7 @@ TEST_F(SteadyEvictorTest, ALargeCollectionStaysWhileItIsInUse) {
   for (const char* group : {"used", "unused"}) MakeIdle(group, 9000, 1);
   Spill();
   ASSERT_TRUE(Run("LINDEX used:0 0") == noise_);
-  EvictUntilStepsGiveUp();
-  EXPECT_LT(Left("page"), kPages);
+  StepUntil([this](int, bool) { return Left("page") < kPages && Run("EXISTS unused:0") == "0"; });
   EXPECT_EQ(Run("EXISTS unused:0"), "0");
   EXPECT_EQ(Run("LLEN used:0"), std::to_string(kElements));
   EXPECT_TRUE(Run("LINDEX used:0 -1") == noise_);

@@ -59,8 +59,8 @@ class EvictionStepTest : public StringTierTest {
   uint64_t Evict(uint64_t first, uint64_t end) {
     EvictionStep step(*tier_);
     step.TakeOldest(kNowMs);
-    EXPECT_TRUE(step.FreeStrings(EraseKeys(first, end), IsNeverHeld));
-    return step.Rewrite().value();
+    EXPECT_TRUE(step.FreeValues(EraseKeys(first, end), IsNeverHeld));
+    return step.Rewrite(/*is_strict=*/false).value();
   }
   // Lands a row that names a string which the tier already has.
   void LandNameOf(const std::string& name, const ColdHeader& header, const std::string& text) {
@@ -76,7 +76,7 @@ TEST_F(EvictionStepTest, ATierWithoutSeparateStringsHasNothingToTake) {
   ASSERT_TRUE(Land(NewStrings(kEach, kEach + 1, kLargeStringBytes + 1)));
   EXPECT_EQ(tier_->Layout().string_bytes, 0U);
   EvictionStep step(*tier_);
-  EXPECT_FALSE(EvictionStep::IsSeparateString(*tier_, HeaderNamed(NameAt(kEach)).value_id));
+  EXPECT_FALSE(EvictionStep::IsInPieceTables(*tier_, HeaderNamed(NameAt(kEach)).value_id));
   const EvictionStep::Tables tables = step.TakeOldest(kNowMs);
   EXPECT_EQ(tables.bytes, 0U);
   EXPECT_TRUE(tables.keys.empty());
@@ -99,7 +99,7 @@ TEST_F(EvictionStepTest, ItTakesTheOldestTablesAndListsExactlyTheirKeys) {
     EXPECT_EQ(key.expiry_ms, header.expiry_ms);
     EXPECT_EQ(key.value_id, header.value_id);
     EXPECT_NEAR(key.bytes, kUsualBytes, kUsualBytes / 4.0);
-    EXPECT_TRUE(EvictionStep::IsSeparateString(*tier_, key.value_id));
+    EXPECT_TRUE(EvictionStep::IsInPieceTables(*tier_, key.value_id));
   }
 }
 
@@ -132,8 +132,7 @@ TEST_F(EvictionStepTest, ARewrittenTableStillReturnsWhenItsKeysHaveExpired) {
   ASSERT_GT(Evict(0, kEach / 4), 0U);
   const EvictionStep::Tables tables = EvictionStep(*tier_).TakeOldest(kExpiryMs);
   EXPECT_EQ(NamesIn(tables), NamesBetween(kEach / 4, kEach));
-  EXPECT_TRUE(tables.have_expired);
-  EXPECT_FALSE(EvictionStep(*tier_).TakeOldest(kExpiryMs).have_expired);
+  ExpectNextTable(1, kExpiryMs);
 }
 
 TEST_F(EvictionStepTest, LongNamesAreListedWhole) {
@@ -164,9 +163,9 @@ TEST_F(EvictionStepTest, OverwrittenAndErasedStringsCountAsDead) {
     const EvictionStep::Tables tables = step.TakeOldest(kNowMs);
     ASSERT_EQ(NamesIn(tables), NamesBetween(8, kEach));
     EXPECT_NEAR(tables.dead_bytes, 8 * kUsualBytes, kSlackBytes);
-    ASSERT_TRUE(step.FreeStrings({}, IsNeverHeld));
+    ASSERT_TRUE(step.FreeValues({}, IsNeverHeld));
     EXPECT_EQ(tier_->ValuesFreed(), 8U);
-    EXPECT_NEAR(step.Rewrite().value(), 8 * kUsualBytes, kSlackBytes);
+    EXPECT_NEAR(step.Rewrite(/*is_strict=*/false).value(), 8 * kUsualBytes, kSlackBytes);
     ExpectModel();
   }
 }
@@ -183,14 +182,14 @@ TEST_F(EvictionStepTest, AStringThatIsStillNamedOrReferencedIsNotFreed) {
   }
   LandNameOf("copy", headers[0], texts[0]);
   EvictionStep step(*tier_);
-  ASSERT_EQ(step.TakeOldest(kNowMs).keys.size(), 5U);
+  ASSERT_EQ(step.TakeOldest(kNowMs).keys.size(), 6U);
   const std::vector<uint64_t> deleted_ids = EraseKeys(0, 5);
   LandNameOf(NameAt(1), headers[1], texts[1]);
   const auto is_referenced = [&](uint64_t value_id) { return value_id == headers[2].value_id; };
   ASSERT_TRUE(Land(NewStrings(3, 4, kLongBytes)));
-  ASSERT_TRUE(step.FreeStrings(deleted_ids, is_referenced));
+  ASSERT_TRUE(step.FreeValues(deleted_ids, is_referenced));
   EXPECT_EQ(tier_->ValuesFreed(), 2U);
-  EXPECT_NEAR(step.Rewrite().value(), 2 * kLongBytes, kLongBytes / 4.0);
+  EXPECT_NEAR(step.Rewrite(/*is_strict=*/false).value(), 2 * kLongBytes, kLongBytes / 4.0);
   ExpectModel();
   EXPECT_TRUE(tier_->ReadValue(headers[2]).value()->view() == texts[2]);
 }
@@ -201,11 +200,11 @@ TEST_F(EvictionStepTest, FreeingFailsWhileFrozenAndCanBeRepeated) {
   ASSERT_EQ(step.TakeOldest(kNowMs).keys.size(), kEach);
   const std::vector<uint64_t> deleted_ids = EraseKeys(0, 8);
   tier_->Freeze();
-  const Status freed = step.FreeStrings(deleted_ids, IsNeverHeld);
+  const Status freed = step.FreeValues(deleted_ids, IsNeverHeld);
   EXPECT_TRUE(!freed && freed.error().code == ErrorCode::kBusy);
   EXPECT_EQ(tier_->ValuesFreed(), 0U);
   tier_->Thaw();
-  EXPECT_TRUE(step.FreeStrings(deleted_ids, IsNeverHeld));
+  EXPECT_TRUE(step.FreeValues(deleted_ids, IsNeverHeld));
   EXPECT_EQ(tier_->ValuesFreed(), 8U);
   ExpectModel();
 }
@@ -257,6 +256,20 @@ TEST_F(EvictionStepTest, TheOrderOfWritingSurvivesARestart) {
     EXPECT_EQ(NamesIn(EvictionStep(*tier_).TakeOldest(kNowMs)), NamesBetween(kEach / 2, kEach));
     ExpectNextTable(3);
   }
+}
+
+// A sample of the keys would almost never have the large string.
+TEST_F(EvictionStepTest, ASampleFindsEachValueAsOftenAsItsSizeWarrants) {
+  constexpr uint64_t kHalfBytes = 20 * kEach * kUsualBytes;
+  LandTables(0, 20);
+  ASSERT_TRUE(Land(NewStrings(1000, 1001, kHalfBytes)));
+  ASSERT_TRUE(Land(Erasures(0, 10 * kEach)));
+  const EvictionStep::Tables sample = EvictionStep::Sample(*tier_, random_);
+  EXPECT_NEAR(sample.bytes, 2 * kHalfBytes, kHalfBytes / 20.0);
+  EXPECT_NEAR(sample.dead_bytes, kHalfBytes / 2.0, kHalfBytes / 20.0);
+  const auto large = std::ranges::find(sample.keys, NameAt(1000), &EvictionStep::Key::name);
+  ASSERT_NE(large, sample.keys.end());
+  EXPECT_NEAR(large->taken_bytes, kHalfBytes, kHalfBytes / 20.0);
 }
 
 TEST_F(EvictionStepTest, TheCollectorChecksNoValuesDuringAStep) {

@@ -22,8 +22,7 @@ std::vector<PieceTableFacts> TablesWithShares(const std::vector<double>& shares)
 std::vector<PieceTableFacts> StringTablesWithAges(const std::vector<uint64_t>& ages) {
   std::vector<PieceTableFacts> tables;
   tables.reserve(ages.size());
-  for (const uint64_t age : ages)
-    tables.push_back({.live_bytes = 100, .has_strings = true, .age = age});
+  for (const uint64_t age : ages) tables.push_back({.live_bytes = 100, .age = age});
   return tables;
 }
 
@@ -61,13 +60,13 @@ TEST(PieceCleaningPlanTest, AnEvictionTakesWhatFitsIntoOneTableButAtLeastOne) {
   EXPECT_EQ(PlanEviction(tables, {.table_bytes = 1}), (CleaningJob{1, 1}));
 }
 
-TEST(PieceCleaningPlanTest, AnEvictionTakesNoTableThatIsExcludedOrHasNoStrings) {
+TEST(PieceCleaningPlanTest, AnEvictionTakesNoTableThatIsExcluded) {
   const CleaningRules rules{.table_bytes = 1000};
   auto tables = StringTablesWithAges({70, 100, 80, 60, 90, 70});
-  tables[1].has_strings = false;
+  tables[1].excluded = true;
   tables[4].excluded = true;
   EXPECT_EQ(PlanEviction(tables, rules), (CleaningJob{2, 2}));
-  for (PieceTableFacts& table : tables) table.has_strings = table.excluded;
+  for (PieceTableFacts& table : tables) table.excluded = true;
   EXPECT_FALSE(PlanEviction(tables, rules));
   EXPECT_FALSE(PlanEviction({}, rules));
 }

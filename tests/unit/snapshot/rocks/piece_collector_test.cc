@@ -15,10 +15,10 @@
 
 #include "memtable/types/list_items.h"
 #include "snapshot/format/opened_database.h"
-#include "snapshot/rocks/range_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/unit/memtable/backed_trees.h"
 #include "tests/unit/snapshot/faulty_disk.h"
+#include "tests/unit/snapshot/whole_pass.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -378,14 +378,13 @@ TEST_F(PieceCollectorTest, PiecesOfEarlierReleasesAreReadAndMoveAsTheyChange) {
   ExpectElements(*Load("a"), kElements, 2);
 }
 
-TEST_F(PieceCollectorTest, TheRangeCleanerLeavesNoPieceTableUnmerged) {
+TEST_F(PieceCollectorTest, APassLeavesNoPieceTableUnmerged) {
   for (int version = 1; version <= 5; ++version) LandChanged("a", 150, version);
   const LiveTierLayout before = tier_->Layout();
   EXPECT_GT(before.unmerged_bytes, before.bytes * 3 / 4);
   EXPECT_EQ(before.bytes, tier_->Figures().disk_bytes);
   Collect(/*short_of_room=*/true);
-  ASSERT_TRUE(
-      RangeCleaner(*tier_).MergeAll(RangeCleaner::Pass(*tier_, 1 << 20), {.range_bytes = 1 << 20}));
+  ASSERT_TRUE(CleanAllTables(*tier_));
   EXPECT_EQ(tier_->Layout().unmerged_bytes, 0U);
   EXPECT_LT(tier_->Layout().bytes, before.bytes / 2);
   ExpectElements(*Load("a"), 150, 5);

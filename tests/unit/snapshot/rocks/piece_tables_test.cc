@@ -530,12 +530,9 @@ TEST_F(PieceTablesTest, AFailedRewritePausesRewritesButNotDrops) {
 TEST_F(PieceTablesTest, RewritesCountAsCompactionsAndEndWithCancel) {
   LandTables(8, 100);
   cleaner().SetTableBytes(110'000);
-  int jobs = 0;
-  const Status run = cleaner().Run(Effort::kRoom, [&] {
-    if (++jobs == 3) database_->piece_family->Cancel();
-    return Status();
-  });
-  EXPECT_EQ(run.error().code, ErrorCode::kUnavailable);
+  for (int jobs = 0; jobs < 3; ++jobs) ASSERT_TRUE(cleaner().Step(Effort::kIdle, now_).value());
+  database_->piece_family->Cancel();
+  EXPECT_EQ(cleaner().Run(Effort::kRoom).error().code, ErrorCode::kUnavailable);
   EXPECT_EQ(std::ranges::count_if(*tables().All(), &PieceTable::recompressed), 3);
   EXPECT_GT(database_->limiter->GetTotalBytesThrough(rocksdb::Env::IO_TOTAL), 150'000);
   EXPECT_EQ(CleanAll(Effort::kIdle), 0);

@@ -22,6 +22,7 @@
 #include "tests/sim/test_size.h"
 #include "tests/unit/snapshot/landing_levels.h"
 #include "tests/unit/snapshot/released_landing.h"
+#include "tests/unit/snapshot/whole_pass.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -101,7 +102,7 @@ class RangeCleanerTest : public testing::Test {
   // Returns the most that one job wrote.
   uint64_t MergeAll() {
     largest_job_ = 0;
-    const Status merged = cleaner_->MergeAll(RangeCleaner::Pass(*tier_, range_bytes_), Hooks());
+    const Status merged = CleanAllTables(*tier_, *cleaner_, Hooks());
     EXPECT_TRUE(merged) << merged.error().message;
     return largest_job_;
   }
@@ -241,6 +242,20 @@ TEST_F(RangeCleanerTest, OnlyTheChosenRowsAreMerged) {
   ASSERT_TRUE(freed);
   EXPECT_NEAR(*freed, kKeys * 3000 / 16.0, kTableBytes / 2.0);
   ExpectAllButEveryFourth(kKeys, 3000);
+}
+
+// New long values sort last, so a walk without an end would go on for as long as they arrive.
+TEST_F(RangeCleanerTest, AWalkEndsAlthoughNewValuesArrive) {
+  constexpr uint64_t kKeys = 8;
+  PutAndMerge(kKeys, kLargeStringBytes + 1);
+  EraseEveryFourth(kKeys);
+  uint64_t jobs = 0;
+  while (cleaner_->MergeOthers(Hooks()).value()) {
+    ASSERT_LT(++jobs, 4 * kKeys);
+    PutRange(kKeys + jobs, kKeys + jobs + 1, kLargeStringBytes + 1, memtable::kNoExpiry);
+    ASSERT_TRUE(cleaner_->KeepUp(Hooks()));
+  }
+  EXPECT_GT(jobs, 0U);
 }
 
 // Nobody runs the cleaner, as during one of its long jobs.

@@ -24,7 +24,6 @@
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/piece_collector.h"
-#include "snapshot/rocks/range_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_landing.h"
 #include "snapshot/rocks/value_reader.h"
@@ -36,6 +35,7 @@
 #include "tests/unit/snapshot/rocks/sample_values.h"
 #include "tests/unit/snapshot/rocks/string_tier_fixture.h"
 #include "tests/unit/snapshot/rocks/table_damage.h"
+#include "tests/unit/snapshot/whole_pass.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -375,7 +375,7 @@ TEST_F(SeparateStringsTest, ASteadyCleaningLeavesAnEighthDeadAndRewritesLess) {
   for (const bool steady : {true, false}) {
     SCOPED_TRACE(steady);
     OpenEmpty();
-    const RangeCleaner::Pass pass(*tier_, 1 << 20);
+    tier_->SetTableBytes(kEach * kUsualBytes / 2);  // Otherwise a step would take neighbours.
     Strings erasures;
     for (uint64_t table = 0; table < 12; ++table) {
       ASSERT_TRUE(Land(NewStrings(table * kEach, (table + 1) * kEach)));
@@ -384,7 +384,7 @@ TEST_F(SeparateStringsTest, ASteadyCleaningLeavesAnEighthDeadAndRewritesLess) {
     ASSERT_TRUE(Land(erasures));
     Sweep();
     const uint64_t before = tier_->Figures().compacted_bytes;
-    ASSERT_TRUE(RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20}, steady));
+    ASSERT_TRUE(CleanAllTables(*tier_, /*is_strict=*/!steady));
     rewritten[steady] = tier_->Figures().compacted_bytes - before;
     const uint64_t live_bytes = (model_.size() - erasures.size()) * kUsualBytes;
     EXPECT_LT(PieceTableBytes() * (steady ? 87 : 97), live_bytes * 100);
@@ -394,32 +394,6 @@ TEST_F(SeparateStringsTest, ASteadyCleaningLeavesAnEighthDeadAndRewritesLess) {
   }
   EXPECT_GT(rewritten[true], 0U);
   EXPECT_LT(rewritten[true], rewritten[false] / 2);
-}
-
-// One table is half dead, and each of the others has one dead string in twenty.
-TEST_F(SeparateStringsTest, PostponedTablesCountAsUnmergedUntilTheNextPass) {
-  constexpr uint64_t kEach = 20;
-  constexpr uint64_t kTables = 12;
-  OpenEmpty();
-  const RangeCleaner::Pass pass(*tier_, 1 << 20);
-  Strings erasures;
-  for (uint64_t table = 0; table < kTables; ++table) {
-    ASSERT_TRUE(Land(NewStrings(table * kEach, (table + 1) * kEach)));
-    erasures.merge(Erasures(table * kEach, table * kEach + (table == 0 ? kEach / 2 : 1)));
-  }
-  ASSERT_TRUE(Land(erasures));
-  Sweep();
-  tier_->SetTableBytes(kEach * kUsualBytes);  // Otherwise one job would take all neighbours.
-  const auto postponable = [](uint64_t) { return (kTables + 1) * kUsualBytes; };
-  ASSERT_TRUE(
-      RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20, .postponable = postponable}));
-  const LiveTierLayout first = tier_->Layout();
-  EXPECT_GT(first.unmerged_bytes, (kTables - 2) * kUsualBytes);
-  EXPECT_LT(first.unmerged_bytes, kTables * kUsualBytes);
-  ASSERT_TRUE(RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20}));
-  EXPECT_EQ(tier_->Layout().unmerged_bytes, 0U);
-  EXPECT_LT(tier_->Layout().bytes, first.bytes - (kTables - 2) * kUsualBytes);
-  ExpectModel();
 }
 
 // ---- everything at once
@@ -452,8 +426,7 @@ void SeparateStringsTest::RandomStep() {
     ASSERT_TRUE(tier_->Compact());
   } else if (choice < 18) {
     const bool steady = random_.Below(2) == 0;
-    const RangeCleaner::Pass pass(*tier_, 1 << 20);
-    ASSERT_TRUE(RangeCleaner(*tier_).MergeAll(pass, {.range_bytes = 1 << 20}, steady));
+    ASSERT_TRUE(CleanAllTables(*tier_, /*is_strict=*/!steady));
   } else {
     Restart();
   }

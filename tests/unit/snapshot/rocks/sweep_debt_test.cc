@@ -30,17 +30,5 @@ TEST(SweepDebtTest, NoDebtOutlastsOneFurtherPass) {
   EXPECT_EQ(debt.total(), 1500U);
 }
 
-TEST(SweepDebtTest, ASweepOfAllValuesPaysForTheNextOnes) {
-  SweepDebt debt;
-  debt.NoteErasedRows(10);
-  debt.NoteSweepOfAll(4);
-  debt.Update();
-  EXPECT_EQ(debt.total(), 0U);
-  debt.NoteNewValue();
-  debt.NoteNewValue();
-  debt.Update();
-  EXPECT_EQ(debt.urgent(), 2U);
-}
-
 }  // namespace
 }  // namespace holdfast::snapshot

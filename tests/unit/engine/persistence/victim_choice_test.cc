@@ -1,35 +1,20 @@
 // Which keys `max-disk-policy drop-coldest` deletes under each policy. The keys of a test belong to
 // groups that share a prefix. tests/crash/disk_limit_test.py checks when and how much is deleted.
-#include "engine/execution/memory/cold_dropper.h"
-
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include <functional>
 #include <string>
 #include <string_view>
-#include <utility>
+#include <vector>
 
-#include "tests/unit/engine/execution/cold_groups_fixture.h"
+#include "tests/unit/engine/persistence/stepped_cache_fixture.h"
 
 namespace holdfast::engine_test {
 namespace {
 
-class ColdDropperTest : public ColdGroupsTest {
- protected:
-  ColdDropper::Outcome Drop(double share, uint64_t live_bytes = 100'000'000) {
-    ColdDropper dropper(store_->store().execution(), [this](uint64_t) {
-      if (meanwhile_) std::exchange(meanwhile_, nullptr)();
-      return Status();
-    });
-    EXPECT_TRUE(dropper.Drop(share, live_bytes));
-    return dropper.outcome();
-  }
+class VictimChoiceTest : public SteppedCacheTest {};
 
-  std::function<void()> meanwhile_;  // It runs once, in the middle of a walk.
-};
-
-TEST_F(ColdDropperTest, LruGoesByTheLastUseEvenIfTheRowIsOlder) {
+TEST_F(VictimChoiceTest, LruGoesByTheLastUseEvenIfTheRowIsOlder) {
   Open("allkeys-lru");
   for (const char* group : {"read", "peek", "idle", "late"}) Fill(group);
   for (const char* group : {"read", "peek", "idle"}) MakeIdle(group, 9000);
@@ -39,13 +24,13 @@ TEST_F(ColdDropperTest, LruGoesByTheLastUseEvenIfTheRowIsOlder) {
   for (int n = 0; n < kKeys; ++n) Run(fmt::format("{} peek:{}", n % 2 ? "TOUCH" : "STRLEN", n));
   ForEach("EXISTS", "idle");
   Spill();
-  EXPECT_TRUE(Drop(0.375).is_enough);
+  EvictAtLeast(kKeys);
   EXPECT_LE(Left("idle"), kNoise);
-  EXPECT_NEAR(Left("late"), 100, 2 * kNoise);
+  EXPECT_GT(Left("late"), kKeys / 2);
   EXPECT_GE(Left("read") + Left("peek"), 2 * kKeys - kNoise);
 }
 
-TEST_F(ColdDropperTest, ReadsOfColdKeysAddUp) {
+TEST_F(VictimChoiceTest, ReadsOfColdKeysAddUp) {
   for (const char* policy : {"allkeys-lfu", "allkeys-s3fifo", "allkeys-adaptive"}) {
     SCOPED_TRACE(policy);
     Open(policy);
@@ -56,26 +41,24 @@ TEST_F(ColdDropperTest, ReadsOfColdKeysAddUp) {
       ForEach("GET", group);
     }
     Spill();
-    Drop(0.5);
+    EvictAtLeast(kKeys / 2);
     EXPECT_GE(Left("many"), kKeys - kNoise);
-    EXPECT_LE(Left("once"), kNoise);
+    EXPECT_LE(Left("once"), kKeys / 2 + kNoise);
     TearDown();
   }
 }
 
-TEST_F(ColdDropperTest, TheDefaultPolicyDeletesLargeValuesFirstAndCountsTheirBytes) {
+TEST_F(VictimChoiceTest, TheDefaultPolicyDeletesLargeValuesFirst) {
   Open("allkeys-adaptive");
   Fill("small");
   Fill("large", "", 10'000);
   Spill();
-  const ColdDropper::Outcome outcome = Drop(0.25);
+  EvictAtLeast(kKeys / 4);
   EXPECT_EQ(Left("small"), kKeys);
-  EXPECT_NEAR(Left("large"), 149, 1);
-  EXPECT_NEAR(outcome.share, 0.25, 0.01);
-  EXPECT_NEAR(outcome.relative_size, 2, 0.1);
+  EXPECT_LE(Left("large"), kKeys * 3 / 4);
 }
 
-TEST_F(ColdDropperTest, AVolatilePolicyDeletesOnlyKeysWithATtl) {
+TEST_F(VictimChoiceTest, AVolatilePolicyDeletesOnlyKeysWithATtl) {
   for (const char* policy :
        {"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-adaptive"}) {
     SCOPED_TRACE(policy);
@@ -83,38 +66,44 @@ TEST_F(ColdDropperTest, AVolatilePolicyDeletesOnlyKeysWithATtl) {
     Fill("job");
     Fill("page", " EX 9000");
     Spill();
-    EXPECT_FALSE(Drop(0.9).is_enough);
+    EvictAllCandidates();
     EXPECT_EQ(Left("job"), kKeys);
     EXPECT_EQ(Left("page"), 0);
-    EXPECT_FALSE(DiskCandidates::MayExist(store_->store().core()));
     TearDown();
   }
 }
 
-TEST_F(ColdDropperTest, AKeyThatLosesItsTtlAfterItWasChosenStays) {
+TEST_F(VictimChoiceTest, AKeyThatLosesItsTtlAfterItWasChosenStays) {
   Open("volatile-lru");
-  Run("DEBUG POPULATE 6000 job");
   Fill("page", " EX 9000");
   Spill();
-  meanwhile_ = [this] {
-    ForEach("PERSIST", "page");
-    Spill();
-  };
-  EXPECT_EQ(Drop(0.9).keys, 0U);
+  DiskCandidates candidates(store_->store().execution());
+  ASSERT_TRUE(candidates.Begin(kRoomBytes));
+  std::vector<DiskCandidates::Key> keys;
+  const DiskCandidates::Visitor visitor{
+      .take = [&keys](const DiskCandidates::Key& key) { keys.push_back(key); },
+      .go_on = [](size_t) -> Result<bool> { return true; }};
+  const memtable::KeyOrder width = memtable::kOrderEnd / store_->store().keyspace().shards().size();
+  for (memtable::KeyOrder from = 0; from < memtable::kOrderEnd; from += width)
+    ASSERT_TRUE(candidates.List(from, from + width, visitor));
+  ASSERT_EQ(std::ssize(keys), kKeys);
+  ForEach("PERSIST", "page");
+  Spill();
+  candidates.Delete(keys, [](const DiskCandidates::Key&) { return true; });
   EXPECT_EQ(Left("page"), kKeys);
 }
 
-TEST_F(ColdDropperTest, VolatileTtlDeletesWhatExpiresSoonest) {
+TEST_F(VictimChoiceTest, VolatileTtlDeletesWhatExpiresSoonest) {
   Open("volatile-ttl");
-  Fill("late", " EX 1001000");
+  Fill("late", " EX 1100000");
   Fill("soon", " EX 1000000");
   Spill();
-  Drop(0.49);
+  EvictAtLeast(kKeys / 2);
   EXPECT_EQ(Left("late"), kKeys);
-  EXPECT_LE(Left("soon"), kNoise);
+  EXPECT_LE(Left("soon"), kKeys / 2);
 }
 
-TEST_F(ColdDropperTest, ExpiredKeysGoBeforeLiveOnes) {
+TEST_F(VictimChoiceTest, ExpiredKeysGoBeforeLiveOnes) {
   Open("allkeys-lru");
   Fill("live");
   Fill("dead", " EX 9000");
@@ -123,28 +112,12 @@ TEST_F(ColdDropperTest, ExpiredKeysGoBeforeLiveOnes) {
     key.shard->table(0)->SetExpiry(key.ref, &entry, 1);
   });
   Spill();
-  EXPECT_TRUE(Drop(0.49).is_enough);
+  EvictAtLeast(kKeys / 2);
   EXPECT_EQ(Left("live"), kKeys);
   EXPECT_TRUE(Run("INFO stats").contains("\nevicted_keys:0\r"));
 }
 
-TEST_F(ColdDropperTest, ManyKeysAreJudgedTogetherWhateverTheirShards) {
-  constexpr int kMany = 6000;
-  for (const std::string_view idle : {"idle", "{id}"}) {
-    SCOPED_TRACE(idle);
-    Open("allkeys-lru");
-    for (const std::string_view group : {idle, std::string_view("used")})
-      Run(fmt::format("DEBUG POPULATE {} {} 100", kMany, group));
-    MakeIdle(idle, 9000, kMany);
-    Spill();
-    EXPECT_TRUE(Drop(0.4).is_enough);
-    EXPECT_NEAR(Left(idle, kMany), 1200, 200);
-    EXPECT_GE(Left("used", kMany), kMany - 30);
-    TearDown();
-  }
-}
-
-TEST_F(ColdDropperTest, AHugeKeyInUseStaysWhereverTheWalkMeetsIt) {
+TEST_F(VictimChoiceTest, AHugeKeyInUseStays) {
   constexpr int kMany = 20'000;
   Open("allkeys-lru");
   Run(fmt::format("DEBUG POPULATE {} idle 80", kMany));
@@ -152,36 +125,25 @@ TEST_F(ColdDropperTest, AHugeKeyInUseStaysWhereverTheWalkMeetsIt) {
   for (int round = 0; round < 2; ++round) {
     Run("SET huge " + Noise(2'000'000));
     Spill();
-    EXPECT_TRUE(Drop(0.2).is_enough);
+    EvictAtLeast(kMany / 8);
     EXPECT_EQ(Run("EXISTS huge"), "1");
   }
-  EXPECT_NEAR(Left("idle", kMany), 6000, 1500);
 }
 
-TEST_F(ColdDropperTest, ASparseBitmapCountsForLittle) {
-  Open("volatile-lru");
-  Fill("page", " EX 9000");
-  Run("SETBIT sparse 8000000 1");
-  Spill();
-  Run("GETBIT sparse 0");
-  Drop(0.2, 25'000);
-  EXPECT_NEAR(Left("page"), 155, 3);
-}
-
-TEST_F(ColdDropperTest, KeysCountWithTheirSizeAfterCompression) {
+TEST_F(VictimChoiceTest, KeysCountWithTheirSizeAfterCompression) {
   for (const size_t text_bytes : {20'000, 100'000}) {
     SCOPED_TRACE(text_bytes);
-    Open("volatile-lru", "zstd");
-    Fill("image", " EX 9000", 4000);
+    Open("allkeys-adaptive", "zstd");
+    Fill("image", "", 5000);
     ForEach("SET", "text", " " + std::string(text_bytes, 't'));
     Spill();
-    Drop(0.2);
-    EXPECT_NEAR(Left("image"), 150, 12);
+    EvictAtLeast(kKeys / 4);
+    EXPECT_EQ(Left("text"), kKeys);
     TearDown();
   }
 }
 
-TEST_F(ColdDropperTest, APartlyColdKeyWithoutATtlIsNoReasonForAnotherRound) {
+TEST_F(VictimChoiceTest, APartlyColdKeyWithoutATtlIsNoCandidate) {
   Open("volatile-lru");
   Run("SETRANGE {tag}long 200000 x");
   Spill();
@@ -192,18 +154,18 @@ TEST_F(ColdDropperTest, APartlyColdKeyWithoutATtlIsNoReasonForAnotherRound) {
   EXPECT_TRUE(DiskCandidates::MayExist(store_->store().core()));
 }
 
-TEST_F(ColdDropperTest, SmallKeysThatAreNoLongerUsedGoBeforeLargeOnes) {
+TEST_F(VictimChoiceTest, SmallKeysThatAreNoLongerUsedGoBeforeLargeOnes) {
   Open("allkeys-s3fifo");
   Fill("small");
   Spill();
   for (int round = 0; round < 60; ++round) store_->store().keyspace().use_history().Age();
   Fill("large", "", 10'000);
   Spill();
-  Drop(0.02);
-  EXPECT_LE(Left("small"), kNoise);
+  StepUntil([this](int, bool) { return Left("small") <= kNoise; });
+  EXPECT_GT(Left("large"), 0);
 }
 
-TEST_F(ColdDropperTest, KeysOfAboutEqualWorthHaveEqualChances) {
+TEST_F(VictimChoiceTest, KeysOfAboutEqualWorthHaveEqualChances) {
   constexpr int kMany = 5000;
   for (const char* policy : {"allkeys-random", "allkeys-s3fifo", "allkeys-adaptive"}) {
     SCOPED_TRACE(policy);
@@ -211,9 +173,10 @@ TEST_F(ColdDropperTest, KeysOfAboutEqualWorthHaveEqualChances) {
     for (const char* group : {"{tag}", "page"})
       Run(fmt::format("DEBUG POPULATE {} {} 1000", kMany, group));
     Spill();
-    Drop(0.5);
-    EXPECT_NEAR(Left("{tag}", kMany), 2500, 250);
-    EXPECT_NEAR(Left("page", kMany), 2500, 250);
+    SteadyEvictor evictor = NewEvictor();
+    while (!Step(evictor).ends_pass) continue;
+    EXPECT_LT(Left("page", kMany), kMany * 9 / 10);
+    EXPECT_NEAR(Left("{tag}", kMany), Left("page", kMany), kMany / 4.0);
     TearDown();
   }
 }

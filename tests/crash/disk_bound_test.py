@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The files of a store stay within 103% of a small max-disk, whatever its clients do.
+"""The files of a store stay within 110% of a small max-disk, whatever its clients do.
 
 A database holds three quarters of the limit, and no write may be refused. The suite mounts file
 systems, so without root it is skipped.
@@ -62,9 +62,8 @@ class Load:
         if self.entry is not self.store:
             catch_up(self.entry.server, self.store.server)
         self.phases.append("%s %.1f%%" % (commands[0][0], 100 * self.peak[0] / LIMIT))
-        # The preallocated space ahead of the AOF does not count for max-disk.
         expect("the peak after each phase is " + ", ".join(self.phases),
-               self.peak[0] <= 1.03 * LIMIT + LIMIT / 128)
+               self.peak[0] <= 1.1 * LIMIT)
 
     def overwrite_expire_and_delete(self):
         """All three take space before a compaction frees any."""

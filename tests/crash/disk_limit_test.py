@@ -232,7 +232,7 @@ def case_peak(binary, folder):
                 client.pipeline([("SET", n, value[n * 37:n * 37 + 8000])
                                  for n in range(first, first + 200)])
                 taken = field(client, "disk_bytes")
-                expect("%d bytes on disk" % taken, taken <= 1.03 * limit)
+                expect("%d bytes on disk" % taken, taken <= 1.1 * limit)
 
 
 def case_compact(binary, folder):

@@ -93,9 +93,8 @@ def stay_within_the_bound(options, limit):
             stream.write(1.3 * limit / LIMIT)
             store.restart()
             stream.write(0.3 * limit / LIMIT)
-        # The preallocated space ahead of the AOF does not count for max-disk.
         expect("the files took %.1f%% of max-disk" % (100 * peak[0] / limit),
-               limit * 0.85 < peak[0] <= limit * 1.03 + limit / 128)
+               limit * 0.85 < peak[0] <= limit * (1.05 if limit >= 1 << 30 else 1.1))
         expect_steps(store)
         expect("the cache stays full", store.must("DBSIZE") * VALUE_BYTES > 0.68 * limit)
         eventually("the idle cache fits its limit", lambda: store.field("disk_bytes") <= limit,

@@ -26,8 +26,8 @@
 #include "engine/persistence/directory/start_choice.h"
 #include "engine/persistence/directory/start_findings.h"
 #include "engine/persistence/directory/unread_data.h"
+#include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/disk/disk_usage.h"
-#include "engine/persistence/disk/workspace.h"
 #include "engine/support/open_files.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
@@ -124,7 +124,7 @@ uint64_t FirstRangeBytes(const config::Config& config, const std::string& direct
       config.Enum<config::MaxDiskPolicy>("max-disk-policy") == config::MaxDiskPolicy::kDropColdest)
     limit = aof::VolumeOf(directory).value_or(aof::VolumeFacts()).free_bytes;
   limit = std::min(limit, DiskUsage::kUnlimited);
-  return limit == 0 ? 0 : Workspace(limit, /*tier_bytes=*/limit, /*staying_bytes=*/0).RangeBytes();
+  return limit == 0 ? 0 : DiskLedger({.max_disk = limit, .usage = {.tier = limit}}).RangeBytes();
 }
 
 }  // namespace

@@ -7,29 +7,15 @@
 namespace holdfast {
 namespace {
 
-// These are percentages of the limit.
-constexpr uint64_t kIdlePercent = 40;  // Below this, even a full compaction fits.
-constexpr uint64_t kLeastUnmergedPercent = 2;
-
-// These are percentages of the room for the tier.
-constexpr uint64_t kDropAbovePercent = 75;
-
-// These are marks of the workspace. A snapshot does not shrink the tier, so that has its own marks.
-constexpr uint64_t kSteppedTierMark = 16;
-constexpr uint64_t kMergedTierMark = 20;
-constexpr uint64_t kTombstoneMark = 24;
-constexpr uint64_t kJobMark = 32;
-constexpr uint64_t kLowestPaceMark = 36;
-constexpr uint64_t kStopMark = 39;
-
-// These are numbers of units.
-constexpr uint64_t kFilesBand = 7;
-constexpr uint64_t kTierBand = 10;
-constexpr uint64_t kSnapshotMargin = 13;
-constexpr uint64_t kUrgentSnapshotMargin = 6;
-
+constexpr uint64_t kIdlePercent = 40;  // Below this share of the limit, a full compaction fits.
 constexpr uint64_t kLeastGrantBytes = uint64_t{64} << 10;
 constexpr uint64_t kLeastDeletionBytes = uint64_t{16} << 10;
+
+// These are sixteenths of the spare space. Writers have their lowest pace from the first two sizes.
+// A snapshot does not shrink the tier, so that may take only a part of the space.
+constexpr uint64_t kTierSixteenths = 7;
+constexpr uint64_t kFilesSixteenths = 14;
+constexpr uint64_t kJobSixteenths = 13;
 
 uint64_t LimitOfVolume(const DiskUsage& usage) {
   const ReservePlan floors{usage};
@@ -39,10 +25,15 @@ uint64_t LimitOfVolume(const DiskUsage& usage) {
                             1);
 }
 
-// A cache is always at its limit, which its files exceed. Beyond the limit of the volume, snapshots
-// and compactions would compete with the log for the last free space, and writes would be refused.
+// The files may exceed a limit by this much. A tiny store needs more, because it has fixed costs.
+uint64_t MarginOfLimit(uint64_t limit) {
+  return limit / 50 + std::min(limit / 5, uint64_t{4} << 20);
+}
+
+// A cache is always at its limit. Beyond the limit of the volume, snapshots and steps would compete
+// with the log for the last free space, and writes would be refused.
 uint64_t LimitOfCacheWithin(uint64_t volume_limit) {
-  return std::max<uint64_t>(LargestLimitWithin(volume_limit), 1);
+  return volume_limit - MarginOfLimit(volume_limit);
 }
 
 uint64_t MaxDiskOf(const DiskLedger::Inputs& inputs) {
@@ -57,13 +48,23 @@ DiskLedger::Inputs WithEffectivePolicy(DiskLedger::Inputs inputs) {
   // The deletions that would make room for the replica of a cache come behind the waiting write.
   if (inputs.follows_cache && inputs.max_disk != 0) {
     const uint64_t data = inputs.usage.tier + inputs.kept + inputs.usage.pending;
-    inputs.max_disk = std::max(inputs.max_disk, data);
+    inputs.max_disk = std::max(inputs.max_disk, data + data / 16);
   }
   return inputs;
 }
 
+// A job of a large store takes many seconds, and frees nothing before its end. Writers that got a
+// fixed share of the room each second would use it up early and then stand still. So the pace falls
+// with the square of the room, from a speed that does not depend on the size of the store.
+uint64_t PaceWithin(uint64_t left, uint64_t band) {
+  constexpr double kFullPaceBytes = 160e6;
+  const double share = std::min(static_cast<double>(left) / static_cast<double>(band + 1), 1.0);
+  return std::min(static_cast<uint64_t>(kFullPaceBytes * share * share), 8 * left);
+}
+
 }  // namespace
 
+// The files may take a quarter more than the data that must stay, if that needs more room.
 DiskLedger::DiskLedger(const Inputs& inputs)
     : in_(WithEffectivePolicy(inputs)),
       volume_limit_(LimitOfVolume(in_.usage)),
@@ -71,9 +72,13 @@ DiskLedger::DiskLedger(const Inputs& inputs)
                      ? std::min(MaxDiskOf(in_), LimitOfCacheWithin(volume_limit_))
                      : MaxDiskOf(in_)),
       limit_(IsTight() ? std::min(own_limit_, volume_limit_) : own_limit_),
-      workspace_(limit_, in_.usage.tier, StayingBytes()) {
+      full_bytes_(std::max(PercentOf(limit_, kFullPercent), StayingBytes())),
+      spare_bytes_(ExcessOver(
+          std::min(std::max(limit_ + MarginOfLimit(limit_), PercentOf(StayingBytes(), 124)),
+                   IsTight() ? volume_limit_ : UINT64_MAX),
+          full_bytes_)) {
   HF_CHECK(limit_ > 0);
-  HF_CHECK(in_.usage.unmerged + in_.usage.tolerated <= in_.usage.tier);
+  HF_CHECK(in_.usage.unmerged <= in_.usage.tier);
   if (!in_.has_tier) in_.can_reclaim = in_.can_reclaim && RewriteDue();
 }
 
@@ -82,14 +87,11 @@ uint64_t DiskLedger::ExpectedLimit() const {
   return std::min(MaxDiskOf(in_), in_.drops ? LimitOfCacheWithin(volume_limit_) : volume_limit_);
 }
 
-// This leaves out temporary files, and the obsolete tables that RocksDB has yet to remove.
-uint64_t DiskLedger::SettledBytes() const {
-  return in_.usage.tier + in_.usage.outside + in_.usage.pending;
-}
-
-uint64_t DiskLedger::StayingBytes() const {
-  return in_.kept +
-         (Evicts() ? LeastLiveBytes() : in_.usage.tier - in_.usage.unmerged - in_.usage.tolerated);
+// Each range has a few small tables, so a tiny store has only half as many ranges.
+uint64_t DiskLedger::RangeBytes() const {
+  constexpr uint64_t kSmallRangeBytes = uint64_t{5} << 19;
+  const uint64_t usual = std::min(Scale(), 4 * in_.usage.tier) / 32;
+  return std::max({usual, std::min(2 * usual, kSmallRangeBytes), 2 * TableBytes()});
 }
 
 bool DiskLedger::IsFarBelowLimit() const {
@@ -97,9 +99,9 @@ bool DiskLedger::IsFarBelowLimit() const {
          (!IsTight() || SettledBytes() < PercentOf(volume_limit_, kIdlePercent));
 }
 
-// Compactions may use half of their floor before writers have to wait. After FLUSHALL, nearly all
-// tables are obsolete. The checkpoint links them too, so the next snapshot has to fit beside them.
-// Without a tier, that sum would count the file of a running rewrite twice.
+// Jobs may use half of their floor before writers have to wait. After FLUSHALL, nearly all tables
+// are obsolete. The checkpoint links them too, so the next snapshot has to fit beside them. Without
+// a tier, that sum would count the file of a running rewrite twice.
 bool DiskLedger::LacksVolume() const {
   if (!IsTight()) return false;
   return SettledBytes() > volume_limit_ ||
@@ -107,117 +109,69 @@ bool DiskLedger::LacksVolume() const {
           in_.usage.total + in_.usage.pending > volume_limit_ + Floors().ForCompaction() / 2);
 }
 
-bool DiskLedger::IsStuckOnVolume() const {
-  return IsTight() && (in_.usage.tier + in_.kept > volume_limit_ || !in_.can_reclaim);
+// A pass rewrites all live data, so a smaller share would multiply the bytes written.
+bool DiskLedger::HasManyUnmerged() const {
+  return in_.usage.unmerged >= std::max(ExcessOver(limit_, StayingBytes()) / 3, Scale() / 50);
 }
 
-// Until they are compacted, it is not known how many older rows the unmerged tables replace.
-bool DiskLedger::SpaceWillBeFreed() const {
-  if (!in_.can_reclaim) return false;
-  if (!in_.has_tier) return !ExceedsOwnLimit();
-  if (!IsOverfull() || (in_.drops && in_.can_drop && in_.kept <= limit_ / 2)) return true;
-  return HasManyUnmerged() && in_.usage.tier - in_.usage.unmerged + in_.kept <= limit_;
-}
-
-// A job of a large store takes many seconds, and frees nothing before its end. Writers that got a
-// fixed share of the room each second would use it up early and then stand still. So the pace falls
-// with the square of the room, from a speed that does not depend on the size of the store.
-uint64_t DiskLedger::Headroom::Pace() const {
-  constexpr double kFullPaceBytes = 160e6;
-  constexpr double kMostTimesRoom = 8;
-  const auto bytes = static_cast<double>(left);
-  const double share = std::min(bytes / static_cast<double>(band + 1), 1.0);
-  return static_cast<uint64_t>(std::min(kFullPaceBytes * share * share, kMostTimesRoom * bytes));
-}
-
-// Each band is at most half of what freeing space can gain. Otherwise the writers of a nearly full
-// store would be slowed although nothing is to be freed.
-DiskLedger::Headroom DiskLedger::FilesHeadroom(uint64_t other_bytes) const {
-  uint64_t end = workspace_.Mark(kLowestPaceMark);
-  if (IsTight()) end = std::min(end, volume_limit_);
-  const uint64_t gain = ExcessOver(end, in_.usage.tier + in_.kept);
-  // Changed data is briefly on disk twice, in a table and in a file of the spill log. That file can
-  // be as large as two tables, and the space beyond the marks takes only one.
-  const uint64_t table = workspace_.TableBytes();
-  const uint64_t spilled_later = std::min(ExcessOver(in_.usage.pending, table), table);
-  return {.left = ExcessOver(end, in_.usage.Committed() + spilled_later + other_bytes),
-          .band = std::min(workspace_.Margin(kFilesBand), gain / 2) + 1};
-}
-
-// The outdated rows of a nearly full store get two thirds of what its files may add to its data.
-DiskLedger::Headroom DiskLedger::TierHeadroom() const {
-  const uint64_t tier = in_.usage.tier + in_.kept;
-  if (Evicts())
-    return {.left = ExcessOver(workspace_.Mark(kSteppedTierMark), in_.usage.tier),
-            .band = workspace_.Margin(kTierBand)};
-  const uint64_t staying = StayingBytes();
-  const uint64_t end =
-      std::min(limit_, std::max(workspace_.Mark(kMergedTierMark), staying + staying / 6));
-  return {.left = ExcessOver(end, tier),
-          .band = std::min(workspace_.Margin(kTierBand), ExcessOver(end, staying) / 2) + 1};
-}
-
-// Writers are slowed between two and six ranges. A step frees nothing until it has drained level 0,
-// so these sizes fall to one and two ranges as the tier gets full.
-DiskLedger::Headroom DiskLedger::LevelZeroHeadroom() const {
-  if (IsFarBelowLimit()) return {};
-  const uint64_t range = workspace_.RangeBytes();
-  const uint64_t until_full = ExcessOver(FullTierBytes(), in_.usage.tier);
-  const uint64_t slowed = std::min(2 * range, range + until_full);
-  const uint64_t end = std::min(6 * range, 2 * range + until_full);
-  return {.left = ExcessOver(end, in_.usage.newest), .band = end - slowed};
-}
-
-// Writers go on at the lowest pace instead of waiting for work that grows with the store. That is
-// a job that fits into no room, because its table is from a time without this limit, or the steps
-// that shrink a tier after the limit was lowered a little.
-bool DiskLedger::WritersMustStop() const {
-  constexpr uint64_t kMostLoweredPercent = 118;
-  const DiskUsage& usage = in_.usage;
-  if (LacksVolume()) return true;
-  if (!in_.drops && DataBytes() > limit_) return true;
-  const uint64_t files =
-      std::max(ExcessOver(usage.total, usage.compacting) + usage.pending, SettledBytes());
-  const uint64_t lowered = usage.tier > workspace_.Mark(kMergedTierMark)
-                               ? std::min(usage.tier + workspace_.Margin(kMergedTierMark),
-                                          PercentOf(limit_, kMostLoweredPercent))
-                               : 0;
-  return files > std::max(workspace_.Mark(kStopMark), lowered);
-}
-
-// Each new byte is merged about six times, so the merges gain on writers that keep to this pace. A
-// tier that has grown far beyond its mark shows that they do not.
-uint64_t DiskLedger::LowestPace(const Headroom& files) const {
-  constexpr uint64_t kMergedBytesPerWrittenByte = 30;
-  const bool lags = Evicts() && in_.usage.tier >= workspace_.Mark(kMergedTierMark);
-  const uint64_t most = limit_ / (lags ? 1600 : 400);
-  const uint64_t least = std::clamp(most, kLeastGrantBytes, 8 * kLeastGrantBytes);
-  if (lags) return least;
-  return std::max(std::min({in_.usage.merge_speed / kMergedBytesPerWrittenByte, most, files.left}),
-                  least);
+// Changed data is briefly on disk twice, in a table and in a file of the spill log. That file can
+// be as large as two tables, and the rest of the spare space takes only one.
+DiskLedger::Room DiskLedger::RoomForFiles(uint64_t other_bytes) const {
+  const uint64_t spilled_later =
+      std::min(ExcessOver(in_.usage.pending, TableBytes()), TableBytes());
+  return {.left = ExcessOver(WithSpare(kFilesSixteenths),
+                             in_.usage.Committed() + spilled_later + other_bytes),
+          .band = spare_bytes_ / 16 * 3};
 }
 
 DiskLedger::WriteGrant DiskLedger::ForWriters() const {
   if (!HasLimit()) return {};
-  if (!SpaceWillBeFreed() && ExceedsAnyLimit()) return {DiskAdmission::kRefused, 0};
-  if (!in_.has_tier || !in_.can_reclaim)
-    return {LacksVolume() ? DiskAdmission::kHeld : DiskAdmission::kOpen, ForWritersOnVolume()};
-  if (WritersMustStop()) return {DiskAdmission::kHeld, 0};
+  const DiskUsage& usage = in_.usage;
 
-  // A waiting job and released history slow the writers, but never stop them.
-  const Headroom files = FilesHeadroom(in_.claimed + in_.usage.released);
-  const Headroom tier = Evicts() || StepDue(/*may_drop=*/false) ? TierHeadroom() : Headroom();
-  const Headroom backlog = LevelZeroHeadroom();
-  const uint64_t for_data = in_.drops ? UINT64_MAX : ExcessOver(limit_, DataBytes());
-  if (!files.IsShort() && !tier.IsShort() && !backlog.IsShort()) {
+  // Writes are refused if the files are too large, and nothing is going to change that.
+  const bool data_may_fit =
+      !IsOverfull() ||
+      (Evicts() ? in_.kept <= limit_ / 2 : HasManyUnmerged() && StayingBytes() <= limit_);
+  if (ExceedsAnyLimit() && !(in_.can_reclaim && (in_.has_tier ? data_may_fit : !ExceedsOwnLimit())))
+    return {DiskAdmission::kRefused, 0};
+  if (LacksVolume()) return {DiskAdmission::kHeld, 0};
+  if (!in_.has_tier || !in_.can_reclaim) return {DiskAdmission::kOpen, ForWritersOnVolume()};
+
+  // They wait until it is known whether the data of a database fits, or until a snapshot has freed
+  // the spare space. They do not wait for work that grows with the store. That is a running job, or
+  // the steps that shrink a tier after the limit was lowered a little.
+  const uint64_t for_data = in_.drops ? UINT64_MAX : ExcessOver(limit_ + 1, DataBytes());
+  const uint64_t lowered = std::min(usage.tier + spare_bytes_ / 2, PercentOf(limit_, 118));
+  if (for_data == 0 || std::max(ExcessOver(usage.total, usage.compacting) + usage.pending,
+                                SettledBytes()) > std::max(WithSpare(16), lowered))
+    return {DiskAdmission::kHeld, 0};
+
+  // They are slowed as the files, the tier or its level 0 grow. A step frees nothing until it has
+  // drained that level, so its room falls from six ranges to two as the tier gets full.
+  const Room files = RoomForFiles(in_.claimed + usage.released);
+  Room tier;
+  if (Evicts() || StepDue(/*may_drop=*/false)) {
+    tier = {.left = ExcessOver(WithSpare(kTierSixteenths), Evicts() ? usage.tier : TierAndKept()),
+            .band = spare_bytes_ / 16 * 5};
+  }
+  const uint64_t ranges =
+      RangeBytes() + std::min(ExcessOver(FullTierBytes(), usage.tier), 3 * RangeBytes());
+  Room level_zero;
+  if (!IsFarBelowLimit())
+    level_zero = {ExcessOver(RangeBytes() + 3 * ranges / 2, usage.newest), ranges};
+  if (files.left >= files.band && tier.left >= tier.band && level_zero.left >= level_zero.band) {
     // A write takes space in the log, in the spill log and in a table. Before the next measurement,
     // the history does not yield.
-    const uint64_t room =
-        std::min({ExcessOver(files.left, in_.usage.history), tier.left, for_data});
+    const uint64_t room = std::min({ExcessOver(files.left, usage.history), tier.left, for_data});
     return {DiskAdmission::kOpen, std::max(room / 4, kLeastGrantBytes)};
   }
-  const uint64_t pace = std::min({files.Pace(), tier.Pace(), backlog.Pace(), for_data});
-  const uint64_t lowest = LowestPace(files);
+  uint64_t pace = for_data;
+  for (const auto& [left, band] : {files, tier, level_zero})
+    pace = std::min(pace, PaceWithin(left, band));
+  // Each new byte is merged about six times, so the merges gain on writers at the lowest pace.
+  const uint64_t lowest =
+      std::max(std::min({usage.merge_speed / 30, limit_ / 400, files.left}),
+               std::clamp(limit_ / 1600, kLeastGrantBytes, 8 * kLeastGrantBytes));
   return {DiskAdmission::kSlowed, std::max(pace, lowest),
           std::max(std::min(files.left, tier.left) / 3, lowest)};
 }
@@ -231,75 +185,34 @@ uint64_t DiskLedger::ForWritersOnVolume() const {
   return std::max(room / 2, kLeastGrantBytes);
 }
 
-bool DiskLedger::DeletionsMustWait() const {
-  return in_.usage.Available() < Floors().Needed() - Floors().ForCompaction() / 2;
-}
-
 bool DiskLedger::IsExhausted() const {
   return std::min(in_.usage.free, in_.usage.free_for_tier) < Floors().Slack() / 2 ||
          DeletionsMustWait();
 }
 
-// The files of a database cannot come near a `max-disk` that is far above the limit of its volume.
-bool DiskLedger::MayReachOwnLimit() const { return own_limit_ - own_limit_ / 4 <= limit_; }
-
 // A deletion takes space in the log, and its tombstone takes about as much again. The grant is
-// never 0, because only further deletions may make a compaction worthwhile.
+// never 0, because only further deletions may make the steps worthwhile.
 uint64_t DiskLedger::ForDeletionsOnVolume() const {
   const uint64_t available = in_.usage.Available();
-  const uint64_t floor = Floors().Needed() - Floors().ForCompaction() / 2;
-  return std::max({ExcessOver(available, floor) / 4,
+  return std::max({ExcessOver(available, FloorOfDeletions()) / 4,
                    ExcessOver(available, Floors().ForSnapshot()) / 32, kLeastDeletionBytes});
-}
-
-// Merged data beyond the limit has its own workspace, so that deleting it is not slow.
-Workspace DiskLedger::DeletionWorkspace() const {
-  const uint64_t merged = in_.usage.tier + in_.kept - in_.usage.unmerged;
-  return merged > limit_ ? Workspace(merged, in_.usage.tier, merged) : workspace_;
-}
-
-uint64_t DiskLedger::DeletionRoomInWorkspace() const {
-  const Workspace space = DeletionWorkspace();
-  return std::min(ExcessOver(space.Mark(kLowestPaceMark), in_.usage.Committed()),
-                  ExcessOver(space.Mark(kTombstoneMark), in_.usage.tier + in_.kept));
-}
-
-// On a slow disk or a busy machine, the cleaning may not keep up with any fixed amount. So the
-// amount is halved for each unit beyond the marks, unless only deletions can make room.
-uint64_t DiskLedger::LeastForDeletions() const {
-  constexpr uint64_t kLeastDeletedPart = 16'384;
-  constexpr uint64_t kMostHalvings = 6;
-  const uint64_t least = std::max(limit_ / kLeastDeletedPart, kLeastDeletionBytes);
-  if (!MayReachOwnLimit() || !SpaceWillBeFreed()) return least;
-  const Workspace space = DeletionWorkspace();
-  const uint64_t excess =
-      std::max(ExcessOver(SettledBytes(), space.Mark(kLowestPaceMark)),
-               ExcessOver(in_.usage.tier + in_.kept, space.Mark(kTombstoneMark)));
-  const uint64_t unit = std::max<uint64_t>(space.Mark(1) - space.Mark(0), 1);
-  return least >> std::min(excess / unit, kMostHalvings);
-}
-
-// Writers stop at the limit of a volume, so tombstones must not take the files there. If the data
-// itself nearly fills the volume, the deletions matter more.
-uint64_t DiskLedger::DeletionRoomBesideWriters() const {
-  constexpr uint64_t kNearlyFullPercent = 92;
-  const uint64_t nearly_full = PercentOf(volume_limit_, kNearlyFullPercent);
-  const uint64_t tier = in_.usage.tier + in_.kept;
-  if (tier - in_.usage.unmerged > nearly_full) return DiskUsage::kUnlimited;
-  return std::min(ExcessOver(volume_limit_, in_.usage.Committed()), ExcessOver(nearly_full, tier));
 }
 
 // Another program may take all free space before the next measurement. Deletions then run on the
 // reserve, so they may take only a part of that, however much is free now. The pages that they
-// change must also fit into what is left of it, or no snapshot could apply them.
+// change must also fit into what is left of it, or no snapshot could apply them. If the data that
+// must stay leaves no spare space, only deletions can make some, so they get room beyond it.
 uint64_t DiskLedger::ForDeletions() const {
   const uint64_t of_reserve = in_.usage.IsTight()
                                   ? std::min(Floors().Needed() / 8, ForDeletionsOnVolume())
                                   : DiskUsage::kUnlimited;
   if (!in_.has_tier || !in_.can_reclaim) return of_reserve;
   const uint64_t room =
-      MayReachOwnLimit() ? DeletionRoomInWorkspace() : DeletionRoomBesideWriters();
-  return std::min(of_reserve, std::max(room / 8, LeastForDeletions()));
+      std::min(ExcessOver(std::max(WithSpare(kFilesSixteenths), PercentOf(StayingBytes(), 112)),
+                          in_.usage.Committed()),
+               ExcessOver(std::max(WithSpare(kTierSixteenths + 2), PercentOf(StayingBytes(), 106)),
+                          TierAndKept()));
+  return std::min(of_reserve, std::max(room / 8, kLeastDeletionBytes));
 }
 
 // Jobs and entries never get the room of the next snapshot or of further deletions.
@@ -309,19 +222,15 @@ uint64_t DiskLedger::VolumeBesideFloors() const {
 }
 
 // A job gets half of the volume's room, because the checkpoint keeps the tables that the last one
-// has replaced. After the limit was lowered, the tier may exceed any mark, and a job then still
-// gets the room of one or two ranges.
+// has replaced. After the limit was lowered, the tier may take all spare space, and a job then
+// still gets the room of one or two ranges.
 uint64_t DiskLedger::ForJob() const {
-  const uint64_t on_volume = VolumeBesideFloors() / 2;
-  if (!MayReachOwnLimit()) return on_volume;
-  const uint64_t beside_tier =
-      in_.usage.tier + in_.kept + workspace_.scale() / (IsOverfull() ? 16 : 24);
-  const uint64_t end = std::max(workspace_.Mark(kJobMark), beside_tier);
-  return std::min(on_volume, ExcessOver(end, in_.usage.Committed()));
+  const uint64_t end =
+      std::max(WithSpare(kJobSixteenths), TierAndKept() + Scale() / (IsOverfull() ? 16 : 24));
+  return std::min(VolumeBesideFloors() / 2, ExcessOver(end, in_.usage.Committed()));
 }
 
-// The space beyond the limit of the volume belongs to the log and to jobs that borrow the reserve.
-uint64_t DiskLedger::ForJobWithoutLoan() const {
+uint64_t DiskLedger::ForJobBesideReserve() const {
   const DiskUsage& usage = in_.usage;
   if (!IsTight()) return UINT64_MAX;
   return ExcessOver(volume_limit_, usage.total + usage.released + usage.pending + usage.compacting);
@@ -332,10 +241,6 @@ uint64_t DiskLedger::ForEntries() const {
   if (DeletionsMustWait()) return 0;
   return std::min(ForDeletionsOnVolume(),
                   ExcessOver(VolumeBesideFloors(), in_.usage.compacting) / 4);
-}
-
-uint64_t DiskLedger::ForLanding() const {
-  return std::min(in_.usage.Available(), in_.usage.free_for_tier) / 8;
 }
 
 // A busy cache is always at its limit, and makes room for the record as it does for new keys.
@@ -352,7 +257,7 @@ uint64_t DiskLedger::ForHistory() const {
   const DiskUsage& usage = in_.usage;
   if (usage.lacks_inodes) return 0;
   const uint64_t on_volume =
-      in_.drops ? PercentOf(LimitOfCacheWithin(volume_limit_), kDropAbovePercent) : volume_limit_;
+      in_.drops ? PercentOf(LimitOfCacheWithin(volume_limit_), kLeastLivePercent) : volume_limit_;
   const uint64_t limit = std::min(on_volume, MaxDiskOf(in_));
   const uint64_t unused = ExcessOver(limit - limit / 10, usage.Committed());
   // The operator has set aside the space of `max-disk` for this store.
@@ -363,8 +268,8 @@ uint64_t DiskLedger::ForHistory() const {
 // still exceed a `max-disk` that was lowered.
 uint64_t DiskLedger::ForOtherFiles() const {
   const uint64_t used = in_.usage.Committed();
-  const uint64_t needed =
-      in_.drops ? MostFileBytes(std::min(used + used / 3, MaxDiskOf(in_))) : used;
+  const uint64_t limit = std::min(used + used / 3, MaxDiskOf(in_));
+  const uint64_t needed = in_.drops ? limit + MarginOfLimit(limit + limit / 3) : used;
   return ExcessOver(volume_limit_ + in_.usage.history, std::max(needed, used));
 }
 
@@ -374,31 +279,34 @@ uint64_t DiskLedger::ExpectedFreeBytes() const {
                     in_.usage.tier - (HasManyUnmerged() ? in_.usage.unmerged : 0));
 }
 
+bool DiskLedger::StepDue(bool may_drop) const {
+  return in_.usage.tier > FullTierBytes() && ((may_drop && Evicts()) || HasManyUnmerged());
+}
+
 bool DiskLedger::SnapshotDue(bool is_cleaning) const {
   const DiskUsage& usage = in_.usage;
-  if (IsFarBelowLimit() && !FilesHeadroom().IsShort()) return false;
+  const Room files = RoomForFiles();
+  if (IsFarBelowLimit() && files.left >= files.band) return false;
   // Only a snapshot shows whether the data in memory still fits.
   if (!in_.drops && !IsOverfull() && DataBytes() > limit_) return true;
   // The small files of two checkpoints differ in size, which is no reason for a third.
-  const uint64_t urgent = workspace_.Margin(kUrgentSnapshotMargin);
-  const uint64_t least =
-      is_cleaning ? urgent : std::min(workspace_.scale() / 256, uint64_t{16} << 20);
-  const Headroom files = FilesHeadroom();
+  const uint64_t usual = std::max(spare_bytes_ / 3, Scale() / 18);
+  const uint64_t least = is_cleaning ? usual / 2 : std::min(Scale() / 256, uint64_t{16} << 20);
   if (files.left <= files.band / 3 && usage.outside + usage.pending > in_.kept + least) return true;
   // Snapshots are rarer while the tier leaves room for more.
-  const uint64_t room = ExcessOver(workspace_.Mark(kMergedTierMark), usage.tier + in_.kept);
-  const uint64_t between = std::clamp(room / 2, workspace_.Margin(kSnapshotMargin),
-                                      PercentOf(workspace_.scale(), kSnapshotMargin));
-  if (usage.outside >= in_.outside_after_snapshot + between) return true;
-  if (!ExceedsAnyLimit() || !SpaceWillBeFreed()) return false;
+  const uint64_t room = ExcessOver(WithSpare(kTierSixteenths), TierAndKept());
+  if (usage.outside >=
+      in_.outside_after_snapshot + std::max(usual, std::min(room / 2, Scale() / 8)))
+    return true;
+  if (!ExceedsAnyLimit() || ForWriters().admission == DiskAdmission::kRefused) return false;
   const uint64_t released = usage.outside + (LacksVolume() ? usage.pending : 0);
-  return released > in_.kept + (is_cleaning || IsOverfull() ? urgent : 0);
+  return released > in_.kept + (is_cleaning || IsOverfull() ? usual / 2 : 0);
 }
 
 // No snapshot frees a table that a reader uses, so each further job would only add to the files.
 // But writers that wait for the volume are soon refused, and need the jobs at once.
 bool DiskLedger::RemovalPrecedesJob(uint64_t job_bytes) const {
-  return ForJob() < job_bytes && in_.usage.obsolete > workspace_.TableBytes() && !LacksVolume();
+  return ForJob() < job_bytes && in_.usage.obsolete > TableBytes() && !LacksVolume();
 }
 
 bool DiskLedger::SnapshotPrecedesJobs() const {
@@ -413,12 +321,6 @@ bool DiskLedger::LacksVolumeForNextCompaction() const {
   return IsTight() && SettledBytes() + Floors().ForCompaction() / 2 > volume_limit_;
 }
 
-// A pass rewrites all live data, so a smaller share would multiply the bytes written.
-bool DiskLedger::HasManyUnmerged() const {
-  return in_.usage.unmerged >= std::max(ExcessOver(limit_, StayingBytes()) / 3,
-                                        PercentOf(workspace_.scale(), kLeastUnmergedPercent));
-}
-
 // A rewrite has to shrink the log by an eighth, and by more than the log may still grow. A log that
 // was just rewritten can be larger than its data is in memory, but would not shrink.
 bool DiskLedger::RewriteDue() const {
@@ -427,12 +329,6 @@ bool DiskLedger::RewriteDue() const {
   return IsTight() && !usage.is_saved && obsolete > usage.outside / 8 &&
          obsolete > ExcessOver(volume_limit_, usage.outside + usage.pending);
 }
-
-bool DiskLedger::StepDue(bool may_drop) const {
-  return in_.usage.tier > FullTierBytes() && ((may_drop && Evicts()) || HasManyUnmerged());
-}
-
-uint64_t DiskLedger::LeastLiveBytes() const { return PercentOf(TierCapacity(), kDropAbovePercent); }
 
 // A cache is certain to get full. It begins early, because the last automatic compaction keeps all
 // other work waiting.

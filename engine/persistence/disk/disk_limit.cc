@@ -161,7 +161,7 @@ void DiskLimit::MakeRoomForOtherFiles() {
   meter_->Measure();
   const DiskLedger ledger = Ledger();
   if (tier_ != nullptr && ledger.IsTight() && meter_->SnapshotsHelp(ledger.usage()) &&
-      ledger.usage().outside > ledger.workspace().TableBytes())
+      ledger.usage().outside > ledger.TableBytes())
     static_cast<void>(scheduler_.StartSave(false, SaveOrigin::kFullDisk));
 }
 
@@ -178,8 +178,7 @@ void DiskLimit::Follow() {
   const DiskUsage& usage = ledger.usage();
   auto [admission, granted_bytes, largest_step] = ledger.ForWriters();
   if (suspensions_ > 0) admission = DiskAdmission::kOpen;
-  if (timeout_.Expired(admission, usage, meter_->finished_jobs(), now))
-    admission = DiskAdmission::kRefused;
+  if (pacer_.HasTimedOut(admission, usage, now)) admission = DiskAdmission::kRefused;
   const bool refuses = admission == DiskAdmission::kRefused;
   const uint64_t max_disk = Limit();
   const bool exceeds_max_disk = max_disk != 0 && usage.total > max_disk;

@@ -20,7 +20,6 @@
 #include <string_view>
 
 #include "engine/persistence/disk/disk_ledger.h"
-#include "engine/persistence/disk/hold_timeout.h"
 #include "engine/persistence/disk/writer_pacer.h"
 #include "engine/support/mutex.h"
 #include "engine/support/periodic_thread.h"
@@ -141,7 +140,6 @@ class DiskLimit {
   // The newest figure comes first.
   std::array<uint64_t, kSnapshotsRemembered> outside_after_snapshots_ HF_GUARDED_BY(mutex_) = {};
   std::optional<Steady::time_point> failing_since_ HF_GUARDED_BY(mutex_);
-  HoldTimeout timeout_ HF_GUARDED_BY(mutex_);
   WriterPacer pacer_ HF_GUARDED_BY(mutex_);
   PeriodicThread watcher_;  // It is started under the mutex.
 };

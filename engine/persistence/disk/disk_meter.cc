@@ -61,7 +61,6 @@ bool SharesVolumeWithTier(const DiskUsage& usage) {
 void AddTierLayout(DiskUsage& usage, const snapshot::LiveTierLayout& layout) {
   usage.tier = layout.bytes;
   usage.unmerged = layout.unmerged_bytes;
-  usage.tolerated = layout.tolerated_bytes;
   usage.spilled = layout.spill_bytes;
   usage.newest = layout.newest_bytes;
   usage.compacting = layout.compacting_bytes;
@@ -356,7 +355,6 @@ bool DiskMeter::LendForStep(uint64_t bytes) {
 void DiskMeter::EndLoan(Borrower borrower) {
   const MutexLock lock(loan_mutex_);
   HF_CHECK(loans_ > 0);
-  if (borrower == Borrower::kCompaction || loans_ == 1) ++finished_jobs_;
   if (borrower == Borrower::kCompaction) {
     kept_from_step_.store(0);
   } else {

@@ -54,8 +54,6 @@ class DiskMeter {
   // returns false if the compaction has to end, because another program takes what it frees.
   bool LendForStep(uint64_t bytes) HF_EXCLUDES(loan_mutex_);
   bool lends() const { return lends_.load(); }
-  // The rounds that have ended, well or not, and the saves that have ended outside a round.
-  uint64_t finished_jobs() const { return finished_jobs_.load(); }
   // This is also true while BeginLoan tests whether the reserve can be lent, and until it repeats a
   // test that has failed.
   bool HasBorrower() const;
@@ -84,7 +82,6 @@ class DiskMeter {
   std::atomic<uint64_t> occupied_before_loan_{0};
   std::atomic<uint64_t> free_before_loan_{0};
   std::atomic<uint64_t> kept_from_step_{0};
-  std::atomic<uint64_t> finished_jobs_{0};
   std::atomic<std::chrono::steady_clock::time_point> next_probe_{};
 
   // The mutexes are locked in this order.

@@ -55,17 +55,16 @@ void DiskReclaim::Stop() {
 }
 
 void DiskReclaim::Follow(const DiskLedger& ledger) {
-  const Workspace& sizes = ledger.workspace();
   {
     const MutexLock lock(mutex_);
     may_be_due_ = ledger.HasLimit();
     // A thorough pass sets the size itself, and needs one even if there is no limit.
     if (tier_ != nullptr && !running_)
-      tier_->live_tier().SetTableBytes(ledger.HasLimit() ? sizes.TableBytes() : 0);
+      tier_->live_tier().SetTableBytes(ledger.HasLimit() ? ledger.TableBytes() : 0);
   }
   if (tier_ != nullptr && has_thread_.load()) {
     needs_small_jobs_ = ledger.NeedsSmallJobs(needs_small_jobs_);
-    tier_->live_tier().SetRangeBytes(needs_small_jobs_ ? sizes.RangeBytes() : 0);
+    tier_->live_tier().SetRangeBytes(needs_small_jobs_ ? ledger.RangeBytes() : 0);
   }
   if (!ledger.HasLimit()) return;
   changed_.NotifyAll();
@@ -187,7 +186,7 @@ void DiskReclaim::PauseAfterLackOfRoom() {
     limit_.meter().Measure();
     const DiskLedger ledger = limit_.Ledger();
     const DiskUsage& usage = ledger.usage();
-    if (usage.total <= usage.tier + usage.outside + ledger.workspace().TableBytes()) return;
+    if (usage.total <= usage.tier + usage.outside + ledger.TableBytes()) return;
   }
 }
 
@@ -231,7 +230,7 @@ DiskReclaim::Work DiskReclaim::DueWork(const DiskLedger& ledger, bool may_drop) 
 // A collection gives up its removed pages only when it is written, so the pass begins with a
 // snapshot. If that finds no room, the steps may still make some.
 Status DiskReclaim::RunThoroughPass(SteadyEvictor& evictor) {
-  const Workspace sizes = limit_.Ledger().workspace();
+  const DiskLedger sizes = limit_.Ledger();
   const snapshot::LiveTierFigures figures = tier_->live_tier().Figures();
   {
     const MutexLock lock(mutex_);
@@ -270,7 +269,7 @@ Result<bool> DiskReclaim::RunStep(SteadyEvictor& evictor) {
        .full_bytes = ledger.FullTierBytes(),
        .least_bytes = drops ? std::optional(ledger.LeastLiveBytes()) : std::nullopt,
        .is_due = is_due},
-      {.range_bytes = ledger.workspace().RangeBytes(),
+      {.range_bytes = ledger.RangeBytes(),
        .room =
            [this](uint64_t wanted_bytes) { return MakeRoom(wanted_bytes, /*may_borrow=*/true); },
        .after_job = [&]() -> Status {
@@ -288,8 +287,8 @@ Result<bool> DiskReclaim::RunStep(SteadyEvictor& evictor) {
 // The upkeep can wait, so it does not borrow the reserve. Its errors are left for a step to report.
 void DiskReclaim::KeepUp(SteadyEvictor& evictor) {
   const auto room = [this](uint64_t bytes) { return MakeRoom(bytes, /*may_borrow=*/false); };
-  static_cast<void>(evictor.cleaner().KeepUp(
-      {.range_bytes = limit_.Ledger().workspace().RangeBytes(), .room = room}));
+  static_cast<void>(
+      evictor.cleaner().KeepUp({.range_bytes = limit_.Ledger().RangeBytes(), .room = room}));
 }
 
 void DiskReclaim::SetBorrowing(bool borrows) {
@@ -385,7 +384,7 @@ Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes, bool may_borrow) {
   HF_TRY_STATUS(GoOn());
   const DiskLedger ledger = MeasureForJob(wanted_bytes);
   const uint64_t at_hand =
-      std::min(ledger.ForJob(), borrows_ ? UINT64_MAX : ledger.ForJobWithoutLoan());
+      std::min(ledger.ForJob(), borrows_ ? UINT64_MAX : ledger.ForJobBesideReserve());
   if (at_hand < wanted_bytes || ledger.SnapshotPrecedesJobs()) {
     Status released;
     if (ledger.SnapshotFreesSpace()) released = SnapshotForJob(wanted_bytes);
@@ -396,10 +395,10 @@ Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes, bool may_borrow) {
     if (!released && released.error().code != ErrorCode::kNoSpace)
       return std::unexpected(std::move(released).error());
     limit_.meter().Measure();
-    if (may_borrow && limit_.Ledger().ForJobWithoutLoan() < wanted_bytes) SetBorrowing(true);
+    if (may_borrow && limit_.Ledger().ForJobBesideReserve() < wanted_bytes) SetBorrowing(true);
   }
   const uint64_t room = limit_.Ledger().ForJob();
-  if (!borrows_) return std::min(room, limit_.Ledger().ForJobWithoutLoan());
+  if (!borrows_) return std::min(room, limit_.Ledger().ForJobBesideReserve());
   if (limit_.meter().LendForStep(lacked_room_ ? DiskUsage::kUnlimited : room)) return room;
   return MakeError(ErrorCode::kNoSpace, "another program is filling the disk");
 }

@@ -21,12 +21,11 @@ struct DiskUsage {
   // It stands for free space that is not known. No sum with it overflows.
   static constexpr uint64_t kUnlimited = uint64_t{1} << 60;
 
-  uint64_t total = 0;      // all files; a file with several links counts once
-  uint64_t tier = 0;       // the tables that the live tier uses
-  uint64_t unmerged = 0;   // the part of `tier` above its bottom level
-  uint64_t tolerated = 0;  // the dead part of the rest, which the last steps have left
-  uint64_t newest = 0;     // the largest level 0 of any column family
-  uint64_t outside = 0;    // the log, and files that only checkpoints have
+  uint64_t total = 0;     // all files; a file with several links counts once
+  uint64_t tier = 0;      // the tables that the live tier uses
+  uint64_t unmerged = 0;  // the part of `tier` above its bottom level
+  uint64_t newest = 0;    // the largest level 0 of any column family
+  uint64_t outside = 0;   // the log, and files that only checkpoints have
 
   uint64_t pending = 0;        // The next snapshot or log rewrite writes about so much.
   uint64_t spilled = 0;        // This part of `tier` is the spill log, which a flush copies.

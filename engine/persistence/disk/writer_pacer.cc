@@ -7,6 +7,21 @@
 
 namespace holdfast {
 
+// Steps and snapshots write to the tier's directory, and a rewrite to its new file. A growing log
+// is no progress, because writes that are not held add to it.
+bool WriterPacer::HasTimedOut(DiskAdmission admission, const DiskUsage& usage, Time now) {
+  constexpr std::chrono::seconds kLongestWithoutProgress{10};
+  const DiskUsage before = std::exchange(last_usage_, usage);
+  if (admission != DiskAdmission::kHeld) {
+    last_progress_.reset();
+    return false;
+  }
+  if (!last_progress_ || usage.outside < before.outside ||
+      usage.total - usage.outside != before.total - before.outside)
+    last_progress_ = now;
+  return now - *last_progress_ >= kLongestWithoutProgress;
+}
+
 uint64_t WriterPacer::Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted,
                                 Time now, uint64_t largest_step) {
   // This only keeps the products below from overflowing.

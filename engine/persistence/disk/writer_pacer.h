@@ -2,11 +2,15 @@
 // a little more than one grant of the DiskLedger each second, in as many steps as there are
 // calls. A command that is larger than a step is admitted whole, and later steps pay for it.
 //
+// It also decides when writers that are held time out and are refused. That happens after ten
+// seconds without progress, however long they have waited in total.
+//
 // The DiskLimit owns it, and calls it under its mutex. It has no clock, and nothing here can fail.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "engine/persistence/disk/disk_ledger.h"
 
@@ -18,6 +22,8 @@ class WriterPacer {
   static constexpr std::chrono::milliseconds kShortestPause{10};
   static constexpr std::chrono::milliseconds kLongestPause{40};
 
+  // It is called for every admission. Progress is any work on the files, or a fall of their size.
+  bool HasTimedOut(DiskAdmission admission, const DiskUsage& usage, Time now);
   // Returns the bytes that may be admitted beyond `admitted`, which is DiskUsage::admitted. It is
   // called for every admission, and the result is never more than `allowance`. For slowed writers,
   // it is also at most `largest_step`.
@@ -35,7 +41,9 @@ class WriterPacer {
   std::chrono::milliseconds pause_ = kLongestPause;
   int64_t credit_bytes_ = 0;  // It is negative after a command that was larger than the credit.
   Time last_call_;
-  Time last_credit_;  // Writers were last allowed something at this time.
+  Time last_credit_;                   // Writers were last allowed something at this time.
+  std::optional<Time> last_progress_;  // It is empty unless writers are held.
+  DiskUsage last_usage_;
 };
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
 // A discrete-time model of a store with `max-disk` or a small volume. The real DiskLedger,
-// ReservePlan, WriterPacer and HoldTimeout make the decisions. The functions that ask them have the
+// ReservePlan and WriterPacer make the decisions. The functions that ask them have the
 // names of those in DiskLimit, DiskReclaim and SteadyEvictor, and have to follow changes to these.
 //
 // The caller plays the reclaiming thread, and everything else advances while that thread waits.
@@ -16,7 +16,6 @@
 #include <utility>
 
 #include "engine/persistence/disk/disk_ledger.h"
-#include "engine/persistence/disk/hold_timeout.h"
 #include "engine/persistence/disk/writer_pacer.h"
 
 namespace holdfast {
@@ -106,7 +105,7 @@ class DiskControlModel {
   double Keys() const { return Live() + unlanded_keys_; }
   double Files() const { return Tier() + spilled_ + output_ + log_ + replaced_; }
   double Free() const { return settings_.volume - Files() - reserve_ - seen_.history - seen_.dump; }
-  double Table() const { return static_cast<double>(Ledger().workspace().TableBytes()); }
+  double Table() const { return static_cast<double>(Ledger().TableBytes()); }
   double SpillFile() const {
     return std::min({std::max(settings_.memory, 8e6), 2 * Table(), std::max(Free(), 16e6) / 16});
   }
@@ -232,7 +231,6 @@ class DiskControlModel {
     if (settings_.keeps_history) seen_.history += saved_log_;
     replaced_ = std::exchange(replaced_since_linking_, 0);
     ++seen_.snapshots;
-    if (!borrows_) ++jobs_;
     Measure();
     std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
     outside_after_snapshots_.front() = Whole(replaced_ - std::exchange(strings_since_linking_, 0));
@@ -279,8 +277,7 @@ class DiskControlModel {
     const WriterPacer::Time now{std::chrono::milliseconds(seen_.now_ms)};
     const DiskLedger::WriteGrant grant = ledger.ForWriters();
     seen_.admission = grant.admission;
-    if (timeout_.Expired(seen_.admission, usage_, jobs_, now))
-      seen_.admission = DiskAdmission::kRefused;
+    if (pacer_.HasTimedOut(seen_.admission, usage_, now)) seen_.admission = DiskAdmission::kRefused;
     bound_ = static_cast<double>(usage_.admitted) +
              static_cast<double>(pacer_.Allowance(seen_.admission, grant.bytes, usage_.admitted,
                                                   now, grant.largest_step));
@@ -307,7 +304,7 @@ class DiskControlModel {
   }
 
   uint64_t RoomForJob() const {
-    return std::min(Ledger().ForJob(), borrows_ ? UINT64_MAX : Ledger().ForJobWithoutLoan());
+    return std::min(Ledger().ForJob(), borrows_ ? UINT64_MAX : Ledger().ForJobBesideReserve());
   }
 
   double MakeRoom(double wanted, bool may_borrow = true) {
@@ -316,7 +313,7 @@ class DiskControlModel {
       claimed_ = wanted;
       if (Ledger().SnapshotFreesSpace()) Snapshot();
       claimed_ = 0;
-      if (may_borrow && Ledger().ForJobWithoutLoan() < Whole(wanted)) borrows_ = true;
+      if (may_borrow && Ledger().ForJobBesideReserve() < Whole(wanted)) borrows_ = true;
     }
     return static_cast<double>(RoomForJob());
   }
@@ -340,7 +337,6 @@ class DiskControlModel {
   // The oldest tables have twice the average share of dead and of unmerged strings. The job deletes
   // `victims` of the live ones, and the rows of their keys die as well. Returns what it has taken.
   double CleanOldest(double victims, bool is_thorough) {
-    MakeRoom(std::min(strings_.bytes, Range() / 2));
     if (const double bytes = strings_.bytes; strings_.live < 1) {
       strings_.unmerged = 0;
       Rewrite(strings_, bytes, 0);
@@ -349,7 +345,8 @@ class DiskControlModel {
     const double dead = strings_.bytes - strings_.live;
     const double factor = is_thorough ? strings_.bytes / std::max(untaken_strings_, 1.0) : 2;
     const double dead_share = std::min(factor * dead / strings_.bytes, 0.9);
-    const double input = std::min(std::min(Table(), strings_.live) / (1 - dead_share), strings_.bytes);
+    const double input =
+        std::min(std::min(Table(), strings_.live) / (1 - dead_share), strings_.bytes);
     const double freed = std::min(dead, input * dead_share);
     const double deleted = dead_share > 0.5 ? 0 : (input - freed) * victims;
     if (deleted > 0) seen_.live_before_deletion = Keys();
@@ -364,7 +361,7 @@ class DiskControlModel {
     return input;
   }
 
-  double Range() const { return static_cast<double>(Ledger().workspace().RangeBytes()); }
+  double Range() const { return static_cast<double>(Ledger().RangeBytes()); }
 
   // The new tables are divided among the ranges, and then merged once more within these. The
   // upkeep gives up if it lacks room.
@@ -416,10 +413,11 @@ class DiskControlModel {
   // The sample of a step is exact here. Rows and strings make their passes at the same pace.
   void RunStep(bool is_thorough) {
     Measure();
-    const DiskLedger ledger = Ledger();
-    if (!is_thorough && !ledger.StepDue(/*may_drop=*/true)) return;
+    if (!is_thorough && !Ledger().StepDue(/*may_drop=*/true)) return;
     ++seen_.steps;
-    if (ledger.LacksVolume()) borrows_ = true;
+    if (Ledger().LacksVolume()) borrows_ = true;
+    if (strings_.bytes >= 1) MakeRoom(std::min(strings_.bytes, Range() / 2));
+    const DiskLedger ledger = Ledger();
     const auto least = static_cast<double>(ledger.LeastLiveBytes());
     const double live = std::min(Keys(), Tier() + spilled_);
     const bool deletes = ledger.drops() && live > least;
@@ -439,7 +437,7 @@ class DiskControlModel {
       lag_of_rows_ += taken / bytes;
       untaken_strings_ -= taken;
     }
-    if (!is_thorough && std::exchange(borrows_, false)) ++jobs_;
+    borrows_ = is_thorough;
   }
 
   void RunThoroughPass() {
@@ -453,7 +451,6 @@ class DiskControlModel {
     while (untaken_rows_ >= 1 || untaken_strings_ >= 1) RunStep(/*is_thorough=*/true);
     if (takes_snapshots) Snapshot();
     borrows_ = false;
-    ++jobs_;
     Measure();
     const int64_t longest_ms = Ledger().IsStuckOnVolume() ? 2000 : 60'000;
     next_attempt_ms_ =
@@ -491,7 +488,6 @@ class DiskControlModel {
   DiskUsage usage_;
   std::array<uint64_t, 4> outside_after_snapshots_ = {};
   WriterPacer pacer_;
-  HoldTimeout timeout_;
   double bound_ = 0;
   double deleted_ = 0;
   double seen_deleted_ = 0;
@@ -501,7 +497,6 @@ class DiskControlModel {
   double reserve_ = 0;
   int64_t loan_ends_ms_ = 0;
   double dump_grant_ = 0;
-  uint64_t jobs_ = 0;
   int skipped_ = 0;
   int64_t next_watch_ms_ = 0;
 

@@ -124,7 +124,7 @@ class DiskControlRun {
     const double limit = Limit();
     // A store that may not delete keys needs more room than that for much live data.
     most_staying_ = settings_.drops ? 0 : std::max(most_staying_, std::min(seen.live, limit));
-    const double bound = std::max({1.03 * limit, 0.85 * limit + 17e6, 1.25 * most_staying_});
+    const double bound = std::max(1.045 * limit + 5e6, 1.25 * most_staying_);
     Require(limit_is_new_ || has_small_volume_ || seen.files <= bound,
             "The files exceed their bound.");
     Require(seen.free >= -1 || settings_.volume < first_volume_, "A write finds no space.");

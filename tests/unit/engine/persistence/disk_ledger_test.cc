@@ -26,15 +26,9 @@ Inputs Database(uint64_t tier, uint64_t unmerged, uint64_t outside) {
                     .outside = outside * kPart}};
 }
 
-Inputs CacheOfRounds(uint64_t tier, uint64_t unmerged, uint64_t outside) {
-  Inputs inputs = Database(tier, unmerged, outside);
+Inputs Cache(uint64_t tier, uint64_t outside) {
+  Inputs inputs = Database(tier, std::min<uint64_t>(tier, 300), outside);
   inputs.drops = true;
-  return inputs;
-}
-
-Inputs CacheOfSteps(uint64_t tier, uint64_t outside) {
-  Inputs inputs = CacheOfRounds(tier, 300, outside);
-  inputs.evicts_in_steps = true;
   return inputs;
 }
 
@@ -52,32 +46,29 @@ DiskAdmission AdmissionOf(const Inputs& inputs) {
 }
 uint64_t GrantOf(const Inputs& inputs) { return DiskLedger(inputs).ForWriters().bytes; }
 
-TEST(Workspace, TheFilesExceedOnlyATinyLimitByMuch) {
-  EXPECT_EQ(MostFileBytes(20 * kMb), 25 * kMb);
-  EXPECT_EQ(MostFileBytes(100 * kMb), 103 * kMb);
-  EXPECT_EQ(MostFileBytes(1000 * kMb), 1030 * kMb);
-  for (uint64_t bytes = 1000; bytes < DiskUsage::kUnlimited; bytes += bytes / 3) {
-    const uint64_t limit = LargestLimitWithin(bytes);
-    EXPECT_LE(MostFileBytes(limit), bytes);
-    EXPECT_GT(MostFileBytes(limit + 1), bytes);
-    EXPECT_LE(MostFileBytes(limit), limit + std::max(limit / 33, 11 * kMb));
+// Returns the size of the files, in thousandths of the limit, from which writers are held.
+uint64_t HeldFrom(Inputs inputs) {
+  const uint64_t part = inputs.max_disk / 1000;
+  while (AdmissionOf(inputs) != kHeld) {
+    inputs.usage.outside += part;
+    inputs.usage.total += part;
   }
+  return inputs.usage.total / part;
 }
 
-TEST(Workspace, OnlyDataThatMustStayTakesItBeyondTheLimit) {
-  const auto end = [](uint64_t staying) {
-    return Workspace(1000 * kPart, 0, staying * kPart).Mark(40) / kPart;
-  };
-  EXPECT_EQ(end(0), 1018U);
-  EXPECT_EQ(end(800), 1018U);
-  EXPECT_EQ(end(900), 1125U);
-  EXPECT_EQ(end(3000), 1250U);
+TEST(DiskLedger, OnlyATinyLimitOrDataThatMustStayTakesTheFilesFarBeyondTheLimit) {
+  EXPECT_EQ(HeldFrom(Cache(850, 0)), 1021U);
+  EXPECT_EQ(HeldFrom(Database(800, 0, 0)), 1021U);
+  EXPECT_EQ(HeldFrom(Database(900, 0, 0)), 1117U);
+  EXPECT_EQ(HeldFrom({.max_disk = 100 * kMb}), 1062U);
+  EXPECT_EQ(HeldFrom({.max_disk = 10 * kMb}), 1221U);
 }
 
-TEST(Workspace, ATableIsASmallPartOfTheLimit) {
-  EXPECT_EQ(Workspace(64 * kMb, 0, 0).TableBytes(), kMb);
-  EXPECT_EQ(Workspace(64 * kMb, 640 * kMb, 0).TableBytes(), 10 * kMb);
-  EXPECT_EQ(Workspace(100'000 * kMb, 0, 0).TableBytes(), uint64_t{32} << 20);
+TEST(DiskLedger, ATableIsASmallPartOfTheLimit) {
+  EXPECT_EQ(DiskLedger({.max_disk = 64 * kMb}).TableBytes(), kMb);
+  EXPECT_EQ(DiskLedger({.max_disk = 64 * kMb, .usage = {.tier = 640 * kMb}}).TableBytes(),
+            10 * kMb);
+  EXPECT_EQ(DiskLedger({.max_disk = 100'000 * kMb}).TableBytes(), uint64_t{32} << 20);
 }
 
 TEST(DiskLedger, TheLimitIsTheSmallerOfMaxDiskAndTheVolume) {
@@ -99,64 +90,82 @@ TEST(DiskLedger, TheLimitIsTheSmallerOfMaxDiskAndTheVolume) {
 }
 
 TEST(DiskLedger, NothingIsDueFarBelowTheLimit) {
-  EXPECT_FALSE(DiskLedger(CacheOfRounds(350, 350, 0)).CompactionDue());
-  EXPECT_FALSE(DiskLedger(CacheOfRounds(0, 0, 350)).SnapshotDue(false));
-  Inputs largest = CacheOfRounds(900, 500, 500);
+  EXPECT_FALSE(DiskLedger(Cache(350, 0)).StepDue(/*may_drop=*/true));
+  EXPECT_FALSE(DiskLedger(Cache(0, 350)).SnapshotDue(false));
+  Inputs largest = Cache(900, 500);
   largest.max_disk = INT64_MAX;
-  EXPECT_FALSE(DiskLedger(largest).CompactionDue());
+  EXPECT_FALSE(DiskLedger(largest).StepDue(/*may_drop=*/true));
   EXPECT_EQ(AdmissionOf(largest), kOpen);
 }
 
 TEST(DiskLedger, RoomIsMadeAheadOfTheLimit) {
-  EXPECT_FALSE(DiskLedger(CacheOfRounds(740, 140, 50)).CompactionDue());
-  EXPECT_TRUE(DiskLedger(CacheOfRounds(760, 160, 50)).CompactionDue());
-  EXPECT_FALSE(DiskLedger(Database(880, 80, 0)).CompactionDue());
-  EXPECT_TRUE(DiskLedger(Database(900, 100, 0)).CompactionDue());
-  EXPECT_TRUE(DiskLedger(Database(980, 30, 0)).CompactionDue());
+  const auto is_due = [](const Inputs& inputs) { return DiskLedger(inputs).StepDue(true); };
+  EXPECT_FALSE(is_due(Database(840, 500, 0)));
+  EXPECT_TRUE(is_due(Database(860, 500, 0)));
+  EXPECT_FALSE(is_due(Database(860, 60, 0)));
+  EXPECT_TRUE(is_due(Database(870, 70, 0)));
+  EXPECT_FALSE(is_due(Database(980, 19, 0)));
+  EXPECT_TRUE(is_due(Database(980, 20, 0)));
   EXPECT_FALSE(DiskLedger(Database(700, 100, 100)).SnapshotDue(false));
   EXPECT_TRUE(DiskLedger(Database(700, 100, 130)).SnapshotDue(false));
-  EXPECT_FALSE(DiskLedger(CacheOfSteps(860, 50)).SnapshotDue(true));
-  EXPECT_TRUE(DiskLedger(CacheOfSteps(860, 55)).SnapshotDue(true));
+  EXPECT_FALSE(DiskLedger(Cache(860, 50)).SnapshotDue(true));
+  EXPECT_TRUE(DiskLedger(Cache(860, 60)).SnapshotDue(true));
+}
+
+TEST(DiskLedger, ACacheThatMayNotDeleteNowTakesStepsOnlyToMerge) {
+  Inputs cache = Cache(900, 0);
+  EXPECT_TRUE(DiskLedger(cache).StepDue(/*may_drop=*/false));
+  cache.usage.unmerged = 50 * kPart;
+  EXPECT_FALSE(DiskLedger(cache).StepDue(/*may_drop=*/false));
+  EXPECT_TRUE(DiskLedger(cache).StepDue(/*may_drop=*/true));
+}
+
+TEST(DiskLedger, OnlyTheVolumeRefusesTheWritesOfACachesReplica) {
+  Inputs replica = Database(1300, 0, 0);
+  EXPECT_EQ(AdmissionOf(replica), kRefused);
+  replica.follows_cache = true;
+  EXPECT_EQ(AdmissionOf(replica), kOpen);
+  replica.usage.free = 0;
+  EXPECT_EQ(AdmissionOf(replica), kRefused);
 }
 
 TEST(DiskLedger, WritersAreSlowedGraduallyAndStopJustAboveTheLimit) {
-  for (const Inputs& empty : {CacheOfSteps(800, 0), Database(800, 0, 0)}) {
+  for (const Inputs& empty : {Cache(800, 0), Database(800, 0, 0)}) {
     const auto with_log = [&empty](uint64_t parts) {
       Inputs inputs = empty;
       inputs.usage.outside = parts * kPart;
       inputs.usage.total += parts * kPart;
       return inputs;
     };
-    EXPECT_EQ(AdmissionOf(with_log(170)), kOpen);
-    EXPECT_EQ(AdmissionOf(with_log(175)), kSlowed);
-    EXPECT_NEAR(GrantOf(with_log(186)), 42 * kMb, 2 * kMb);
-    EXPECT_NEAR(GrantOf(with_log(194)), 10 * kMb, kMb);
-    EXPECT_EQ(AdmissionOf(with_log(210)), kSlowed);
-    EXPECT_EQ(GrantOf(with_log(210)), kLowestPace);
-    EXPECT_EQ(AdmissionOf(with_log(215)), kHeld);
+    EXPECT_EQ(AdmissionOf(with_log(165)), kOpen);
+    EXPECT_EQ(AdmissionOf(with_log(170)), kSlowed);
+    EXPECT_NEAR(GrantOf(with_log(183)), 40 * kMb, 2 * kMb);
+    EXPECT_NEAR(GrantOf(with_log(191)), 10 * kMb, kMb);
+    EXPECT_EQ(AdmissionOf(with_log(220)), kSlowed);
+    EXPECT_EQ(GrantOf(with_log(220)), kLowestPace);
+    EXPECT_EQ(AdmissionOf(with_log(221)), kHeld);
   }
 }
 
 TEST(DiskLedger, ThePaceFallsWithTheRoomForTheTier) {
-  EXPECT_EQ(AdmissionOf(CacheOfSteps(862, 0)), kOpen);
-  EXPECT_EQ(AdmissionOf(CacheOfSteps(863, 0)), kSlowed);
-  EXPECT_NEAR(GrantOf(CacheOfSteps(884, 0)), 40 * kMb, 2 * kMb);
-  EXPECT_NEAR(GrantOf(CacheOfSteps(894, 0)), 10 * kMb, kMb);
-  EXPECT_EQ(AdmissionOf(Database(890, 390, 0)), kOpen);
-  EXPECT_NEAR(GrantOf(Database(913, 413, 0)), 40 * kMb, 2 * kMb);
+  EXPECT_EQ(AdmissionOf(Cache(871, 0)), kOpen);
+  EXPECT_EQ(AdmissionOf(Cache(872, 0)), kSlowed);
+  EXPECT_NEAR(GrantOf(Cache(898, 0)), 40 * kMb, 2 * kMb);
+  EXPECT_NEAR(GrantOf(Cache(911, 0)), 10 * kMb, kMb);
+  EXPECT_EQ(GrantOf(Database(898, 398, 0)), GrantOf(Cache(898, 0)));
 }
 
 TEST(DiskLedger, WritersAreNotSlowedWhileNothingCanBeFreed) {
   EXPECT_EQ(AdmissionOf(Database(990, 0, 0)), kOpen);
-  EXPECT_EQ(AdmissionOf(CacheOfRounds(985, 10, 0)), kOpen);
   EXPECT_EQ(AdmissionOf(OnVolume(800, 20)), kOpen);
-  Inputs failing = CacheOfSteps(860, 130);
+  Inputs failing = Cache(860, 130);
   failing.can_reclaim = false;
   EXPECT_EQ(AdmissionOf(failing), kOpen);
 }
 
 TEST(DiskLedger, OnlyACacheThatCannotDeleteGetsMoreThanItsLimit) {
-  Inputs cache = CacheOfRounds(900, 0, 130);
+  Inputs cache = Cache(900, 130);
+  cache.usage.unmerged = 0;
   EXPECT_EQ(AdmissionOf(cache), kHeld);
   cache.can_drop = false;
   EXPECT_EQ(AdmissionOf(cache), kOpen);
@@ -164,7 +173,7 @@ TEST(DiskLedger, OnlyACacheThatCannotDeleteGetsMoreThanItsLimit) {
 
 TEST(DiskLedger, WorkThatIsStillToBeWrittenCountsInAdvance) {
   for (const auto bytes : {&DiskUsage::pending, &DiskUsage::spilled, &DiskUsage::compacting}) {
-    Inputs cache = CacheOfSteps(850, 50);
+    Inputs cache = Cache(850, 50);
     const uint64_t for_job = DiskLedger(cache).ForJob();
     cache.usage.*bytes = 80 * kPart;
     EXPECT_EQ(AdmissionOf(cache), kSlowed);
@@ -173,14 +182,15 @@ TEST(DiskLedger, WorkThatIsStillToBeWrittenCountsInAdvance) {
 }
 
 TEST(DiskLedger, JobsAndReleasedHistoryOnlySlowTheWriters) {
-  Inputs running = CacheOfSteps(700, 0);
+  Inputs running = Cache(700, 0);
   Inputs waiting = running;
   Inputs released = running;
   running.usage.compacting = waiting.claimed = released.usage.released = 5000 * kPart;
   for (const Inputs& cache : {running, waiting, released}) {
     EXPECT_EQ(AdmissionOf(cache), kSlowed);
     EXPECT_EQ(GrantOf(cache), kLowestPace);
-    EXPECT_FALSE(DiskLedger(cache).StepDue() || DiskLedger(cache).SnapshotDue(false));
+    EXPECT_FALSE(DiskLedger(cache).StepDue(/*may_drop=*/true) ||
+                 DiskLedger(cache).SnapshotDue(false));
   }
   Inputs without_tier = Database(0, 0, 10);
   without_tier.has_tier = false;
@@ -190,7 +200,7 @@ TEST(DiskLedger, JobsAndReleasedHistoryOnlySlowTheWriters) {
 
 // Many small jobs would otherwise fill the disk with the tables that they replace.
 TEST(DiskLedger, EvenASmallJobHasToWaitForRoom) {
-  const DiskLedger ledger(CacheOfSteps(860, 130));
+  const DiskLedger ledger(Cache(860, 130));
   EXPECT_EQ(ledger.ForJob(), 0U);
   EXPECT_TRUE(ledger.SnapshotFreesSpace());
 }
@@ -200,41 +210,38 @@ TEST(DiskLedger, TheLowestPaceFollowsTheSpeedOfTheMerges) {
     inputs.usage.merge_speed = merge_speed;
     return GrantOf(inputs);
   };
-  EXPECT_EQ(pace(CacheOfSteps(910, 0), 90 * kMb), 3 * kMb);
-  EXPECT_EQ(pace(CacheOfSteps(910, 0), 3 * kMb), kLowestPace);
-  EXPECT_EQ(pace(CacheOfSteps(910, 0), 9000 * kMb), 25 * kMb);
-  // In the first case the files have no room, and in the second the tier is far behind.
-  EXPECT_EQ(pace(CacheOfSteps(910, 95), 90 * kMb), kLowestPace);
-  EXPECT_EQ(pace(CacheOfSteps(940, 0), 90 * kMb), kLowestPace);
+  EXPECT_EQ(pace(Cache(930, 0), 90 * kMb), 3 * kMb);
+  EXPECT_EQ(pace(Cache(930, 0), 3 * kMb), kLowestPace);
+  EXPECT_EQ(pace(Cache(930, 0), 9000 * kMb), 25 * kMb);
+  EXPECT_EQ(pace(Cache(930, 75), 90 * kMb), kLowestPace) << "The files have no room.";
 }
 
 TEST(DiskLedger, WritersAreSlowedIfNewTablesPileUp) {
   const auto with_backlog = [](Inputs inputs, uint64_t half_ranges) {
-    inputs.usage.newest = half_ranges * DiskLedger(inputs).workspace().RangeBytes() / 2;
+    inputs.usage.newest = half_ranges * DiskLedger(inputs).RangeBytes() / 2;
     return inputs;
   };
-  EXPECT_EQ(AdmissionOf(with_backlog(Database(500, 100, 0), 4)), kOpen);
-  EXPECT_NEAR(GrantOf(with_backlog(Database(500, 100, 0), 10)), 10 * kMb, 10);
-  EXPECT_EQ(AdmissionOf(with_backlog(CacheOfSteps(700, 0), 4)), kOpen);
-  EXPECT_GT(GrantOf(with_backlog(CacheOfSteps(700, 0), 8)), 30 * kMb);
-  EXPECT_EQ(AdmissionOf(with_backlog(CacheOfSteps(850, 0), 2)), kOpen);
-  EXPECT_GT(GrantOf(with_backlog(CacheOfSteps(850, 0), 3)), 30 * kMb);
-  EXPECT_EQ(GrantOf(with_backlog(CacheOfSteps(850, 0), 4)), kLowestPace);
+  EXPECT_EQ(AdmissionOf(with_backlog(Database(500, 100, 0), 6)), kOpen);
+  EXPECT_NEAR(GrantOf(with_backlog(Database(500, 100, 0), 12)), 10 * kMb, 10);
+  EXPECT_EQ(AdmissionOf(with_backlog(Cache(850, 0), 2)), kOpen);
+  EXPECT_NEAR(GrantOf(with_backlog(Cache(850, 0), 4)), 40 * kMb, 10);
+  EXPECT_EQ(GrantOf(with_backlog(Cache(850, 0), 5)), kLowestPace);
 }
 
 TEST(DiskLedger, TheWritersOfACacheGoOnAfterItsLimitWasLoweredALittle) {
-  EXPECT_EQ(AdmissionOf(CacheOfSteps(1100, 20)), kSlowed);
-  EXPECT_EQ(GrantOf(CacheOfSteps(1100, 20)), kLowestPace);
-  EXPECT_EQ(AdmissionOf(CacheOfSteps(1170, 20)), kHeld);
+  EXPECT_EQ(AdmissionOf(Cache(1100, 20)), kSlowed);
+  EXPECT_EQ(GrantOf(Cache(1100, 20)), kLowestPace);
+  EXPECT_EQ(AdmissionOf(Cache(1170, 20)), kHeld);
 }
 
 TEST(DiskLedger, WritersWaitWhileRoomIsComingAndAreRefusedOtherwise) {
   EXPECT_EQ(AdmissionOf(Database(800, 0, 300)), kHeld);
   EXPECT_EQ(AdmissionOf(Database(1010, 0, 0)), kRefused);
   EXPECT_EQ(AdmissionOf(Database(1010, 200, 0)), kHeld);
-  Inputs lowered = CacheOfRounds(3000, 0, 0);
+  Inputs lowered = Cache(3000, 0);
   EXPECT_EQ(AdmissionOf(lowered), kHeld);
   lowered.can_drop = false;
+  lowered.usage.unmerged = 0;
   EXPECT_EQ(AdmissionOf(lowered), kRefused);
   Inputs failing = Database(800, 0, 300);
   failing.can_reclaim = false;
@@ -252,40 +259,12 @@ TEST(DiskLedger, DataInMemoryCannotTakeADatabaseBeyondItsLimit) {
 TEST(DiskLedger, DeletionsAreSlowedAtMaxDiskButKeepRoomAfterItWasLowered) {
   EXPECT_GT(DiskLedger(Database(800, 0, 0)).ForDeletions(), 15 * kPart);
   EXPECT_LT(DiskLedger(Database(960, 200, 0)).ForDeletions(), kMb);
-  EXPECT_NEAR(DiskLedger(Database(800, 0, 203)).ForDeletions(), 0.6 * kMb, 0.1 * kMb);
+  EXPECT_EQ(DiskLedger(Database(800, 0, 203)).ForDeletions(), uint64_t{16} << 10);
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForDeletions(), 20 * kPart);
-  // Outdated rows do not raise the marks, or commands such as EXPIRE could add them without end.
+  // Outdated rows do not add to the spare space, or commands such as EXPIRE could add them without
+  // end.
   EXPECT_LT(DiskLedger(Database(1300, 350, 0)).ForDeletions(), kMb);
   EXPECT_GT(DiskLedger(Database(3000, 0, 0)).ForJob(), 180 * kPart);
-}
-
-// A unit is 4.2 parts. The marks of the tier and of the files are at 950.8 and 1001.2.
-TEST(DiskLedger, TheLeastAmountForDeletionsFallsBeyondTheMarks) {
-  const auto grant = [](const Inputs& inputs) { return DiskLedger(inputs).ForDeletions(); };
-  const uint64_t least = grant(CacheOfSteps(952, 0));
-  EXPECT_EQ(least, 1000 * kPart / 16'384);
-  EXPECT_EQ(grant(CacheOfSteps(960, 0)), least / 4);
-  EXPECT_EQ(grant(CacheOfSteps(900, 110)), least / 4);
-  EXPECT_EQ(grant(CacheOfSteps(1100, 0)), least / 64);
-  EXPECT_EQ(grant(Database(960, 200, 0)), least / 4);
-  // The data exceeds the limit, so only deletions can make room.
-  EXPECT_EQ(grant(Database(1500, 300, 0)), least);
-}
-
-// EXPIRE adds an outdated row for each key, and the cleaning is thirty times too slow for the
-// amount that such commands get at the marks.
-TEST(DiskLedger, WritesThatAddNoDataCannotOutrunASlowCleaning) {
-  for (const uint64_t limit : {28 * kMb, 1000 * kMb, 100'000 * kMb}) {
-    Inputs cache{.max_disk = limit, .drops = true, .evicts_in_steps = true};
-    const uint64_t live = limit * 8 / 10;
-    const uint64_t cleaned = std::max<uint64_t>(limit / 16'384, 16'384) / 30;
-    uint64_t outdated = 0;
-    for (int measurement = 0; measurement < 20'000; ++measurement) {
-      cache.usage = {.total = live + outdated, .tier = live + outdated, .unmerged = outdated};
-      outdated += DiskLedger(cache).ForDeletions() - cleaned;
-    }
-    EXPECT_LT(live + outdated, DiskLedger(cache).workspace().Mark(30)) << limit;
-  }
 }
 
 TEST(DiskLedger, DeletionsLeaveWritersTheirRoomOnAVolumeUnlessTheDataNearlyFillsIt) {
@@ -315,12 +294,12 @@ Inputs WithObsoleteTables(Inputs inputs, uint64_t bytes) {
 }
 
 TEST(DiskLedger, OnlyAJobThatLacksRoomWaitsForObsoleteTables) {
-  const DiskLedger cache(WithObsoleteTables(CacheOfSteps(900, 10), 60 * kPart));
+  const DiskLedger cache(WithObsoleteTables(Cache(900, 10), 60 * kPart));
   ASSERT_GT(cache.ForJob(), 0U);
   EXPECT_FALSE(cache.RemovalPrecedesJob(cache.ForJob()));
   EXPECT_TRUE(cache.RemovalPrecedesJob(cache.ForJob() + 1));
   // No wait removes the other files of the tier.
-  Inputs with_other_files = WithObsoleteTables(CacheOfSteps(900, 10), kMb);
+  Inputs with_other_files = WithObsoleteTables(Cache(900, 10), kMb);
   with_other_files.usage.total += 100 * kPart;
   EXPECT_FALSE(DiskLedger(with_other_files).RemovalPrecedesJob(30 * kPart));
 }
@@ -360,17 +339,6 @@ TEST(DiskLedger, OnlyTheVolumeLimitsTheEntriesOfANode) {
   EXPECT_GT(DiskLedger(node).ForEntries(), 200 * kMb);
 }
 
-TEST(DiskLedger, JobsKeepToTheMarksIfTheVolumeAllowsALittleLessThanMaxDisk) {
-  Inputs database = OnVolume(880, 20);
-  database.usage.unmerged = 200 * kMb;
-  database.usage.outside = 110 * kMb;
-  database.usage.total += database.usage.outside;
-  EXPECT_GT(DiskLedger(database).ForJob(), 40 * kMb);
-  database.max_disk = 1010 * kMb;
-  ASSERT_LT(DiskLedger(database).limit(), database.max_disk);
-  EXPECT_EQ(DiskLedger(database).ForJob(), 0U);
-}
-
 TEST(DiskLedger, AHistoryOfTheAllowedSizeLeavesTheWritersRoom) {
   Inputs database = Database(400, 0, 0);
   database.usage.spilled = 60 * kPart;
@@ -379,77 +347,16 @@ TEST(DiskLedger, AHistoryOfTheAllowedSizeLeavesTheWritersRoom) {
 }
 
 TEST(DiskLedger, JobsGetRoomWhenTheLimitWasLoweredToJustAboveTheTier) {
-  const DiskLedger cache(CacheOfSteps(990, 0));
-  EXPECT_GT(cache.ForJob(), cache.workspace().RangeBytes());
-}
-
-TEST(DiskLedger, StepsSuitACacheThatIsNotFarBeyondItsRoom) {
-  Inputs cache = CacheOfRounds(1200, 0, 0);
-  EXPECT_EQ(DiskLedger(cache).LeastLiveBytes(), 750 * kPart);
-  EXPECT_TRUE(DiskLedger(cache).SuitsSteps(1150 * kPart));
-  EXPECT_FALSE(DiskLedger(cache).SuitsSteps(1151 * kPart));
-  cache.kept = 200 * kPart;
-  EXPECT_EQ(DiskLedger(cache).LeastLiveBytes(), 600 * kPart);
-  EXPECT_FALSE(DiskLedger(cache).SuitsSteps(921 * kPart));
-}
-
-TEST(DiskLedger, StepsNeedFewLargeKeysAndAStoreThatCanDelete) {
-  Inputs cache = CacheOfRounds(1000, 0, 0);
-  cache.usage.large_keys = 251 * kPart;
-  EXPECT_FALSE(DiskLedger(cache).SuitsSteps(900 * kPart));
-  cache.usage.large_keys = 250 * kPart;
-  EXPECT_TRUE(DiskLedger(cache).SuitsSteps(900 * kPart));
-  for (const auto flag : {&Inputs::drops, &Inputs::can_reclaim, &Inputs::can_drop}) {
-    Inputs without = cache;
-    without.*flag = false;
-    EXPECT_FALSE(DiskLedger(without).SuitsSteps(900 * kPart));
-  }
-  EXPECT_TRUE(DiskLedger(OnVolume(800, 100, /*drops=*/true)).SuitsSteps(0));
-  EXPECT_FALSE(DiskLedger(OnVolume(800, 0, /*drops=*/true)).SuitsSteps(0));
+  const DiskLedger cache(Cache(990, 0));
+  EXPECT_GT(cache.ForJob(), cache.RangeBytes());
 }
 
 TEST(DiskLedger, AStepIsDueWhenTheTierNearsItsRoom) {
-  EXPECT_FALSE(DiskLedger(CacheOfSteps(790, 0)).StepDue());
-  EXPECT_TRUE(DiskLedger(CacheOfSteps(860, 0)).StepDue());
-  Inputs cache = CacheOfSteps(790, 200);
+  EXPECT_FALSE(DiskLedger(Cache(790, 0)).StepDue(/*may_drop=*/true));
+  EXPECT_TRUE(DiskLedger(Cache(860, 0)).StepDue(/*may_drop=*/true));
+  Inputs cache = Cache(790, 200);
   cache.kept = 200 * kPart;
-  EXPECT_TRUE(DiskLedger(cache).StepDue());
-}
-
-TEST(DiskLedger, ACacheOfSeparateStringsKeepsMoreAndLeavesRoomForItsCopies) {
-  const auto of_strings = [](uint64_t tier, uint64_t outside) {
-    Inputs cache = CacheOfSteps(tier, outside);
-    cache.usage.strings = cache.usage.tier;
-    return cache;
-  };
-  EXPECT_FALSE(DiskLedger(of_strings(865, 0)).StepDue());
-  EXPECT_TRUE(DiskLedger(of_strings(875, 0)).StepDue());
-  EXPECT_EQ(AdmissionOf(CacheOfSteps(885, 0)), kSlowed);
-  EXPECT_EQ(AdmissionOf(of_strings(885, 0)), kOpen);
-  EXPECT_TRUE(DiskLedger(of_strings(900, 97)).StepDue());
-  EXPECT_FALSE(DiskLedger(of_strings(900, 98)).StepDue());
-}
-
-TEST(DiskLedger, DeadStringsMayStayOnlyIfNoCompactionIsThenDue) {
-  const auto of_strings = [](uint64_t tier, uint64_t unmerged) {
-    Inputs database = Database(tier, unmerged, 0);
-    database.usage.strings = database.usage.tier;
-    return database;
-  };
-  const DiskLedger ledger(of_strings(990, 200));
-  for (uint64_t live = 400; live <= 950; live += 50) {
-    const uint64_t dead = ledger.ForDeadStrings(live * kPart) / kPart;
-    EXPECT_GT(dead, 0U) << live;
-    EXPECT_FALSE(DiskLedger(of_strings(live + dead, dead)).CompactionDue()) << live;
-  }
-  EXPECT_EQ(ledger.ForDeadStrings(1000 * kPart), 0U);
-  EXPECT_EQ(DiskLedger(Database(990, 200, 0)).ForDeadStrings(800 * kPart), 0U);
-}
-
-TEST(DiskLedger, AStepWaitsOnlyForASnapshotThatIsComing) {
-  EXPECT_TRUE(DiskLedger(CacheOfSteps(900, 100)).StepDue());
-  EXPECT_FALSE(DiskLedger(CacheOfSteps(900, 102)).StepDue());
-  EXPECT_TRUE(DiskLedger(CacheOfSteps(1250, 0)).StepDue());
+  EXPECT_TRUE(DiskLedger(cache).StepDue(/*may_drop=*/true));
 }
 
 TEST(DiskLedger, SmallJobsBeginBeforeAWholeLevelCouldExceedTheLimit) {
@@ -457,22 +364,16 @@ TEST(DiskLedger, SmallJobsBeginBeforeAWholeLevelCouldExceedTheLimit) {
   EXPECT_TRUE(DiskLedger(Database(400, 0, 0)).NeedsSmallJobs(false));
   EXPECT_TRUE(DiskLedger(Database(200, 0, 0)).NeedsSmallJobs(true));
   EXPECT_FALSE(DiskLedger(Database(190, 0, 0)).NeedsSmallJobs(true));
-  EXPECT_TRUE(DiskLedger(CacheOfRounds(100, 0, 0)).NeedsSmallJobs(false));
+  EXPECT_TRUE(DiskLedger(Cache(100, 0)).NeedsSmallJobs(false));
   EXPECT_FALSE(DiskLedger({}).NeedsSmallJobs(true));
 }
 
-TEST(DiskLedger, KeysAreDroppedOnlyForLiveDataAndOnlyByThePolicy) {
-  EXPECT_EQ(DiskLedger(CacheOfRounds(900, 200, 0)).ShareToDrop(700 * kPart), 0);
-  EXPECT_DOUBLE_EQ(DiskLedger(CacheOfRounds(900, 200, 0)).ShareToDrop(800 * kPart), 0.25);
-  EXPECT_EQ(DiskLedger(Database(900, 200, 0)).ShareToDrop(800 * kPart), 0);
-}
-
 TEST(DiskLedger, KeptCheckpointsLeaveLessRoomAndCauseNoSnapshots) {
-  Inputs cache = CacheOfRounds(600, 0, 300);
+  Inputs cache = Cache(600, 300);
   cache.kept = cache.outside_after_snapshot = 300 * kPart;
   EXPECT_FALSE(DiskLedger(cache).SnapshotDue(false));
-  EXPECT_DOUBLE_EQ(DiskLedger(cache).ShareToDrop(600 * kPart), 0.3);
-  cache = CacheOfSteps(730, 140 + 56);
+  EXPECT_EQ(DiskLedger(cache).LeastLiveBytes(), 525 * kPart);
+  cache = Cache(730, 140 + 60);
   cache.kept = cache.outside_after_snapshot = 140 * kPart;
   EXPECT_TRUE(DiskLedger(cache).SnapshotDue(false));
 }
@@ -490,7 +391,7 @@ TEST(DiskLedger, WritesStopWhileTheReserveIsWhole) {
   EXPECT_EQ(full.ForWritersOnVolume(), 0U);
   EXPECT_FALSE(full.DeletionsMustWait());
   EXPECT_GT(full.ForJob(), 40 * kMb);
-  EXPECT_EQ(full.ForJobWithoutLoan(), 0U);
+  EXPECT_EQ(full.ForJobBesideReserve(), 0U);
 }
 
 TEST(DiskLedger, RoomIsExpectedFromACompactionOnlyIfOneIsDue) {
@@ -520,11 +421,11 @@ TEST(DiskLedger, ObsoleteTablesAreNotFreeSpaceAfterACompactionHasFailed) {
 TEST(DiskLedger, ACacheDeletesKeysAndHoldsWritersAtTheLimitOfItsVolume) {
   Inputs cache = OnVolume(800, 0, /*drops=*/true);
   const DiskLedger full(cache);
-  EXPECT_EQ(full.ShareToDrop(800 * kMb), 0.3);
-  EXPECT_LE(MostFileBytes(full.limit()), full.volume_limit());
+  EXPECT_TRUE(full.StepDue(/*may_drop=*/true));
+  EXPECT_LT(full.limit(), PercentOf(full.volume_limit(), 98));
   EXPECT_EQ(full.ForWriters().admission, kHeld);
   cache.is_syncing = true;
-  EXPECT_EQ(DiskLedger(cache).ShareToDrop(800 * kMb), 0);
+  EXPECT_FALSE(DiskLedger(cache).drops());
   cache.is_syncing = cache.can_drop = false;
   EXPECT_EQ(AdmissionOf(cache), kRefused);
 }
@@ -536,9 +437,9 @@ TEST(DiskLedger, OtherFilesGetOnlyWhatCostsNoKeyAndNoWrite) {
     EXPECT_GT(room, 350 * kMb);
     inputs.usage.free -= room - kMb;
     EXPECT_EQ(AdmissionOf(inputs), kOpen);
-    EXPECT_EQ(DiskLedger(inputs).ShareToDrop(300 * kMb), 0);
-    inputs.usage.free -= 2 * kMb;
-    EXPECT_TRUE(drops ? DiskLedger(inputs).ShareToDrop(300 * kMb) > 0
+    EXPECT_TRUE(!drops || DiskLedger(inputs).LeastLiveBytes() >= 300 * kMb);
+    inputs.usage.free -= 5 * kMb;
+    EXPECT_TRUE(drops ? DiskLedger(inputs).LeastLiveBytes() < 300 * kMb
                       : AdmissionOf(inputs) == kRefused);
   }
 }

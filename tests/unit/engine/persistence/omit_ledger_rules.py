@@ -4,7 +4,7 @@
 For each rule, this compiles the simulation with a changed copy of the source that enforces it. The
 simulation must then report the harm that the rule prevents. It needs no build directory.
 
-The simulation does not notice the claim of a waiting job, or the larger workspace of data that must
+The simulation does not notice the claim of a waiting job, or the spare space of data that must
 stay. disk_ledger_test.cc checks those two.
 """
 import argparse
@@ -19,9 +19,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 from harness.changed_program import ChangedProgram  # noqa: E402
 
 LEDGER = "engine/persistence/disk/disk_ledger.cc"
-SOURCES = [LEDGER, "engine/persistence/disk/workspace.cc",
-           "engine/persistence/disk/reserve_plan.cc",
-           "engine/persistence/disk/writer_pacer.cc", "engine/persistence/disk/hold_timeout.cc",
+SOURCES = [LEDGER, "engine/persistence/disk/reserve_plan.cc",
+           "engine/persistence/disk/writer_pacer.cc",
            "tests/unit/engine/persistence/disk_control_simulation_test.cc"]
 SEEDS_OF_A_RUN = 100
 EXCESS, NO_SPACE = "The files exceed their bound", "A write finds no space"
@@ -43,34 +42,31 @@ MISTAKES = [
             "return std::max<uint64_t>(ExcessOver(usage.total + usage.released",
             "return std::max<uint64_t>(ExcessOver(kept_free + usage.total + usage.released"),
     Mistake("A cache may fill all that its volume leaves", LOST_KEYS,
-            "return std::max<uint64_t>(LargestLimitWithin(volume_limit), 1);",
+            "return volume_limit - MarginOfLimit(volume_limit);",
             "return volume_limit + volume_limit / 6;"),
     Mistake("Admitted writes and running jobs do not count", EXCESS,
             "in_.usage.Committed() + spilled_later", "in_.usage.total"),
     Mistake("A job does not wait for room", EXCESS,
-            "if (!MayReachOwnLimit()) return on_volume;", "return on_volume;"),
+            "VolumeBesideFloors() / 2, ExcessOver(end,", "VolumeBesideFloors() / 2, (end |"),
     Mistake("Writers are not paced by the files", EXCESS,
-            "std::min({files.Pace(), tier.Pace(),", "std::min({tier.Pace(),"),
+            ": {files, tier, level_zero}", ": {tier, level_zero}"),
     Mistake("Writers are not paced by the tier", EXCESS,
-            "in_.evicts_in_steps || CompactionDue() ? TierHeadroom() : Headroom()", "Headroom()"),
+            "if (Evicts() || StepDue(/*may_drop=*/false)) {", "if (false) {"),
     Mistake("Writers have no lowest pace", STALL,
-            "lowest = LowestPace(files);", "lowest = 0;"),
-    Mistake("Writers never stop", TOO_MUCH_DATA, "if (WritersMustStop())", "if (false)"),
+            "kSlowed, std::max(pace, lowest),", "kSlowed, pace,"),
     Mistake("Writes are granted beyond the limit of the data", TOO_MUCH_DATA,
-            "in_.drops ? UINT64_MAX : ExcessOver(limit_, DataBytes())", "UINT64_MAX"),
-    Mistake("Deletions ignore max-disk", EXCESS,
-            "? DeletionRoomInWorkspace()", "? DiskUsage::kUnlimited"),
-    Mistake("Deletions may take the writers' room on a volume", STALL,
-            ": DeletionRoomBesideWriters();", ": DiskUsage::kUnlimited;"),
+            "in_.drops ? UINT64_MAX : ExcessOver(limit_ + 1, DataBytes())", "UINT64_MAX"),
+    Mistake("Deletions ignore the spare space", EXCESS,
+            "std::max(room / 8, kLeastDeletionBytes)", "room + DiskUsage::kUnlimited"),
     Mistake("Deletions may get nothing", STARVED,
-            "ExcessOver(available, floor) / 4,\n"
+            "ExcessOver(available, FloorOfDeletions()) / 4,\n"
             "                   ExcessOver(available, Floors().ForSnapshot()) / 32, "
             "kLeastDeletionBytes",
             "ExcessOver(available, Floors().Needed() + Floors().Slack())"),
     Mistake("The history does not yield", EXCESS,
             "return in_.max_disk != 0 ? unused :", "return in_.max_disk != 0 ? limit :"),
     Mistake("Other files may cost a cache its keys", LOST_KEYS,
-            "in_.drops ? MostFileBytes(std::min(used + used / 3, MaxDiskOf(in_))) : used", "used"),
+            "in_.drops ? limit + MarginOfLimit(limit + limit / 3) : used", "used + 0 * limit"),
     Mistake("Writers that lack room cause no snapshot", STALL,
             "if (files.left <= files.band / 3 &&", "if (false &&"),
     Mistake("Steps begin only at the limit", EXCESS,

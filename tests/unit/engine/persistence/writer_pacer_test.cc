@@ -104,5 +104,46 @@ TEST_F(WriterPacerTest, HeldWritersGetNothingAndKeepTheirDebt) {
   EXPECT_EQ(Step(DiskAdmission::kSlowed), kStepBytes);
 }
 
+class HeldWritersTest : public testing::Test {
+ protected:
+  bool TimesOutAfter(int seconds, DiskAdmission admission = DiskAdmission::kHeld) {
+    now_ += std::chrono::seconds(seconds);
+    return pacer_.HasTimedOut(admission, usage_, now_);
+  }
+
+  void SetUp() override { EXPECT_FALSE(TimesOutAfter(100)); }
+
+  WriterPacer pacer_;
+  WriterPacer::Time now_;
+  DiskUsage usage_{.total = 1'000'000, .outside = 500'000};
+};
+
+TEST_F(HeldWritersTest, OnlyTenUninterruptedSecondsWithoutProgressCount) {
+  EXPECT_FALSE(TimesOutAfter(60, DiskAdmission::kSlowed));
+  EXPECT_FALSE(TimesOutAfter(60));
+  EXPECT_FALSE(TimesOutAfter(9));
+  EXPECT_TRUE(TimesOutAfter(1));
+  EXPECT_TRUE(TimesOutAfter(1));
+}
+
+TEST_F(HeldWritersTest, ASlowJobMayTakeAnyTime) {
+  for (int i = 0; i < 1000; ++i) {
+    usage_.total += 10;
+    ASSERT_FALSE(TimesOutAfter(9));
+  }
+  EXPECT_TRUE(TimesOutAfter(10));
+  usage_.total += 10;
+  EXPECT_FALSE(TimesOutAfter(1));
+}
+
+TEST_F(HeldWritersTest, AGrowingLogIsNoProgressButAReleasedOneIs) {
+  usage_.total += 10;
+  usage_.outside += 10;
+  EXPECT_TRUE(TimesOutAfter(10));
+  usage_.total -= 2000;
+  usage_.outside -= 2000;
+  EXPECT_FALSE(TimesOutAfter(10));
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -71,39 +71,6 @@ void ReserveFile::Release(uint64_t bytes) {
   Shrink((held - std::min(held, bytes)) / kReserveBlockBytes * kReserveBlockBytes);
 }
 
-uint64_t ReserveFile::LendableBytes(Share share) const {
-  const uint64_t held = bytes();
-  uint64_t floor = loan_floor_.load();
-  if (share == Share::kMetadata && floor != kNoLoan) floor = std::min(floor, kLastBytes);
-  return held - std::min(held, floor);
-}
-
-uint64_t ReserveFile::FreeBytes() const {
-  const std::optional<VolumeFacts> volume = VolumeOf(path_);
-  return volume ? volume->free_bytes : UINT64_MAX;
-}
-
-void ReserveFile::WriteWithRoom(uint64_t bytes, Share share, const std::function<void()>& write) {
-  HF_DCHECK(write != nullptr && bytes < UINT64_MAX / 2);
-  // The file system needs some blocks of its own.
-  constexpr uint64_t kMarginBytes = uint64_t{32} << 10;
-  // With this much free, concurrent writes cannot take each other's room.
-  constexpr uint64_t kPlentyOfBytes = uint64_t{16} << 20;
-  const auto has_plenty = [&] {
-    const MutexLock lock(mutex_);
-    return FreeBytes() > bytes + kPlentyOfBytes;
-  };
-  if (LendableBytes(share) == 0 || has_plenty()) return write();
-  const MutexLock writing(write_mutex_);
-  uint64_t missing = bytes + kMarginBytes;
-  {
-    const MutexLock lock(mutex_);
-    missing -= std::min(missing, FreeBytes());
-  }
-  Release(std::min(missing, LendableBytes(share)));
-  write();
-}
-
 void ReserveFile::NoteRoom(uint64_t bytes) {
   if (lacks_room_since_ns_.load() != 0 && bytes >= lacking_bytes_.load())
     lacks_room_since_ns_.store(0);

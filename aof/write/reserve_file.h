@@ -8,7 +8,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 
@@ -40,19 +39,6 @@ class ReserveFile {
   // Gives so many bytes back to the file system, or all that it has.
   void Release(uint64_t bytes) HF_EXCLUDES(mutex_);
 
-  // WriteWithRoom may shrink the file to this size. By default it may not shrink it at all.
-  static constexpr uint64_t kNoLoan = UINT64_MAX;
-  void LendDownTo(uint64_t bytes) { loan_floor_.store(bytes); }
-  // Only the last files of a snapshot may go below that size. They are removed if it fails, and
-  // release the previous checkpoint if it succeeds. They leave enough to log FLUSHALL.
-  static constexpr uint64_t kLastBytes = uint64_t{128} << 10;
-  enum class Share : uint8_t { kLent, kMetadata };
-  uint64_t LendableBytes(Share share = Share::kLent) const;
-  // Calls `write`, which adds so many bytes to a file on the same volume. If they are not free, it
-  // releases them just before, so that another program has almost no chance to take them.
-  void WriteWithRoom(uint64_t bytes, Share share, const std::function<void()>& write)
-      HF_EXCLUDES(mutex_);
-
   // The store's own evictions, snapshots and compactions can take all free space for a moment. It
   // says here how long a write may be that will find room again soon. By default none will.
   void ExpectRoomFor(uint64_t bytes) { expected_bytes_.store(bytes); }
@@ -63,18 +49,15 @@ class ReserveFile {
   bool MayHaveWaiters(int64_t now_ns) const;
 
  private:
-  uint64_t FreeBytes() const HF_REQUIRES(mutex_);
   void Shrink(uint64_t bytes) HF_REQUIRES(mutex_);
   void Grow(uint64_t bytes) HF_REQUIRES(mutex_);
 
-  std::atomic<uint64_t> loan_floor_{kNoLoan};
   std::atomic<uint64_t> expected_bytes_{0};
   // A write of so many bytes has lacked room since this time. The time is 0 if none does. A race
   // between two writes can only make a wait somewhat shorter or longer.
   std::atomic<uint64_t> lacking_bytes_{0};
   std::atomic<int64_t> lacks_room_since_ns_{0};
-  Mutex write_mutex_;  // It keeps a write from taking what was released for another.
-  Mutex mutex_;        // It is locked after `write_mutex_`.
+  Mutex mutex_;
   std::string path_ HF_GUARDED_BY(mutex_);
   // These two are written under the mutex and read without it.
   std::atomic<bool> open_{false};

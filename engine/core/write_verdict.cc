@@ -18,7 +18,8 @@ constexpr std::string_view kDiskFullText =
     "refused, but deletions are allowed";
 constexpr std::string_view kVolumeIsFullText =
     "MISCONF Errors writing to the data directory: No space left on device; delete keys or free "
-    "disk space, and writes resume by themselves. A cache with a cold tier can use "
+    "disk space, stop any other program that fills the disk, and writes resume by themselves. A "
+    "cache with a cold tier can use "
     "'max-disk-policy drop-coldest', or 'redis-compatible yes' with a policy that evicts";
 
 }  // namespace

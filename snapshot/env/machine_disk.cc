@@ -1,5 +1,7 @@
 #include "snapshot/env/machine_disk.h"
 
+#include <unistd.h>
+
 #include <cstdint>
 #include <string>
 
@@ -26,7 +28,13 @@ class MachineFileSystem final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* context) override {
-    return CloseIfMade(path, target()->NewWritableFile(path, options, file, context));
+    // A preallocation would take the space of a whole table, and would not show in the file's size.
+    rocksdb::FileOptions plain = options;
+    plain.allow_fallocate = false;
+    // If another directory has taken the place of the store's, a file of this name can be a link to
+    // a table of its checkpoint, which must not be truncated.
+    if (path.ends_with(".sst")) static_cast<void>(::unlink(path.c_str()));
+    return CloseIfMade(path, target()->NewWritableFile(path, plain, file, context));
   }
   rocksdb::IOStatus CreateDir(const std::string& path, const rocksdb::IOOptions& options,
                               rocksdb::IODebugContext* context) override {

@@ -15,7 +15,6 @@
 #include "aof/read/log_recovery.h"
 #include "aof/read/single_file.h"
 #include "aof/volume_quirks.h"
-#include "aof/write/borrowing_files.h"
 #include "aof/write/log_writer.h"
 #include "aof/write/reserve_file.h"
 #include "engine/config/config.h"
@@ -34,7 +33,6 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/table_twins.h"
-#include "snapshot/env/borrowing_disk.h"
 #include "snapshot/rows/damage_ledger.h"
 
 namespace holdfast {
@@ -130,9 +128,7 @@ uint64_t FirstRangeBytes(const config::Config& config, const std::string& direct
 }  // namespace
 
 DataDirectory::DataDirectory(Core& core)
-    : core_(core),
-      reserve_(std::make_shared<aof::ReserveFile>()),
-      borrowing_files_(std::make_unique<aof::BorrowingFiles>(core.file_system(), *reserve_)) {}
+    : core_(core), reserve_(std::make_unique<aof::ReserveFile>()) {}
 DataDirectory::~DataDirectory() = default;
 
 Status DataDirectory::CheckWritable(FileSystem& files, const config::Config& config) {
@@ -301,7 +297,7 @@ void DataDirectory::MakeCatalog(aof::Manifest manifest, bool written) {
   HF_CHECK(manifest.hash_key.has_value());
   const std::string name = core_.config().Text("appendfilename");
   catalog_ = std::make_unique<LogCatalog>(
-      *borrowing_files_, aof::JoinPath(LogDirectory(), aof::ManifestFileName(name)), name,
+      core_.file_system(), aof::JoinPath(LogDirectory(), aof::ManifestFileName(name)), name,
       std::move(manifest), written);
 }
 
@@ -353,7 +349,6 @@ Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
               .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
               .open_tables = MaxOpenTables(core_.config()),
               .zstd = codec == config::ColdCompression::kZstd,
-              .disk = snapshot::DiskThatBorrowsFrom(reserve_),
               .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0)),
               .range_bytes = FirstRangeBytes(core_.config(), LogDirectory()),
               .repairs_tables = borrows_checkpoint_});

@@ -114,9 +114,6 @@ class DataDirectory {
   aof::LogWriter* writer() const { return writer_.get(); }
   // It is open while the directory is locked, if the directory is on the machine's file system.
   aof::ReserveFile& reserve() const { return *reserve_; }
-  // The metadata of checkpoints and the manifest are written through it
-  // (aof/write/borrowing_files.h).
-  FileSystem& borrowing_files() const { return *borrowing_files_; }
   ColdTier* tier() const { return tier_; }
   bool has_tier() const { return tier_ != nullptr; }
   // Returns whether the store was opened in a private folder.
@@ -149,8 +146,7 @@ class DataDirectory {
   // The order matters: the writer uses the catalog, and the lock is released last.
   std::unique_ptr<FileLock> lock_;
   HeldFile lock_file_;
-  const std::shared_ptr<aof::ReserveFile> reserve_;  // The tier shares it.
-  const std::unique_ptr<FileSystem> borrowing_files_;
+  const std::unique_ptr<aof::ReserveFile> reserve_;
   std::unique_ptr<aof::LogLocation> location_;
   std::unique_ptr<LogCatalog> catalog_;
   std::unique_ptr<aof::LogWriter> writer_;

@@ -373,7 +373,7 @@ PeriodicThread::Duration DiskLimit::Watch() {
   const uint64_t changes = core_.statistics().Sum().changes;
   const bool written = std::exchange(seen_changes_, changes) != changes ||
                        meter_->usage().admitted != core_.write_verdict().admitted_bytes();
-  const bool active = written || meter_->lends() ||
+  const bool active = written || meter_->has_work() ||
                       core_.write_verdict().deletion_burst_used() > 0 ||
                       (tier_ != nullptr && tier_->HoldsWriters());
   if (active && Ledger().HasLimit() && !SkipsMeasurement()) meter_->Measure();
@@ -387,7 +387,7 @@ PeriodicThread::Duration DiskLimit::Watch() {
       const MutexLock lock(mutex_);
       pause = pacer_.pause();
     }
-    HoldDeletions(ledger.IsTight() && meter_->HasBorrower() && ledger.DeletionsMustWait());
+    HoldDeletions(ledger.IsTight() && meter_->has_work() && ledger.DeletionsMustWait());
   }
   reclaim_->Follow(ledger);
   return pause;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "aof/write/log_front.h"
@@ -52,10 +51,6 @@ bool IsFlushed(Core& core, const DataDirectory& directory) {
 uint64_t SizeOrZero(const std::string& path) {
   struct stat facts = {};
   return ::stat(path.c_str(), &facts) == 0 ? static_cast<uint64_t>(facts.st_size) : 0;
-}
-
-bool SharesVolumeWithTier(const DiskUsage& usage) {
-  return usage.free_for_tier == DiskUsage::kUnlimited;
 }
 
 void AddTierLayout(DiskUsage& usage, const snapshot::LiveTierLayout& layout) {
@@ -197,7 +192,7 @@ void DiskMeter::ProbeQuota(DiskUsage& usage) {
       .max_disk = static_cast<uint64_t>(core_.config().Integer("max-disk")),
       .writes_fail = WritesOrPreallocationsLackSpace(core_, directory_, scheduler_),
       .lacks_volume = DiskLedger({.usage = usage}).LacksVolume(),
-      .has_job = lends(),
+      .has_job = has_work(),
       .now = std::chrono::steady_clock::now()};
   std::optional<aof::ProbeLimits> probe = quota_.NextProbe(usage, situation);
   if (!probe) return;
@@ -209,14 +204,6 @@ void DiskMeter::ProbeQuota(DiskUsage& usage) {
   }
   quota_.NoteProbe(usage, aof::ProbeSpace(directory_.LogDirectory(), *probe));
   MeasureVolume(usage);
-}
-
-ReserveLoan DiskMeter::CurrentLoan(const DiskUsage& usage) const {
-  if (!lends()) return ReserveLoan::kNone;
-  // Under a quota, a single write cannot tell that it has to borrow.
-  if (most_urgent_.load() == Borrower::kRepair || usage.quota != 0) return ReserveLoan::kRepair;
-  return directory_.has_tier() && SharesVolumeWithTier(usage) ? ReserveLoan::kOnDemand
-                                                              : ReserveLoan::kSnapshot;
 }
 
 DiskUsage DiskMeter::MeasureAndTrimHistory(uint64_t admitted, uint64_t pending) {
@@ -242,18 +229,12 @@ void DiskMeter::Measure() {
   usage.admitted = admitted;
   usage.frames = frames;
   usage.is_saved = is_saved;
-  usage.saving = most_urgent_.load() != Borrower::kCompaction;
+  usage.saving = saves_.load() > 0;
+  usage.cleaning = cleanings_.load() > 0;
   usage.is_flushed = usage.saving && !core_.loading() && IsFlushed(core_, directory_);
-  usage.occupied_before_loan = occupied_before_loan_.load();
-  usage.free_before_loan = free_before_loan_.load();
-  usage.kept_from_step = kept_from_step_.load();
   if (!core_.loading() && directory_.reserve().is_open()) {
     ProbeQuota(usage);
-    const ReservePlan plan{usage};
-    const ReserveLoan loan = CurrentLoan(usage);
-    const bool tier_borrows = loan != ReserveLoan::kNone && SharesVolumeWithTier(usage);
-    directory_.reserve().LendDownTo(tier_borrows ? plan.NeverLent() : aof::ReserveFile::kNoLoan);
-    const uint64_t target = plan.ReserveTarget(loan);
+    const uint64_t target = ReservePlan{usage}.ReserveTarget();
     if (target != directory_.reserve().bytes()) {
       directory_.reserve().Resize(target);
       MeasureVolume(usage);
@@ -281,100 +262,15 @@ bool DiskMeter::FreeSpaceHasChanged() const {
   return ExcessOver(before.free, now.free) > QuotaEstimate::NoticedGrowth(before);
 }
 
-bool DiskMeter::HasBorrower() const {
-  return lends() || probes_.load() || std::chrono::steady_clock::now() < next_probe_.load();
+void DiskMeter::BeginWork(Work work) {
+  ++(work == Work::kSave ? saves_ : cleanings_);
+  if (directory_.reserve().bytes() > 0) Measure();
 }
 
-// A program that is still filling the disk would take the whole reserve. A small part of it is
-// therefore released first, to see whether that space stays free.
-bool DiskMeter::AnotherProgramTakesFreedSpace() {
-  constexpr uint64_t kProbeBytes = uint64_t{64} << 10;
-  constexpr std::chrono::milliseconds kProbeTime{250};
-  constexpr std::chrono::seconds kProbePause{5};
-  const DiskUsage before = usage();
-  if (before.quota != 0) return false;  // The free space is only an estimate then.
-  const bool is_full = before.free < kProbeBytes / 2;
-  if (!is_full && !loan_was_taken_) return false;
-  if (std::chrono::steady_clock::now() < next_probe_.load()) return true;
-  // Repeated probes must not use up the part that no loan would get.
-  if (ReservePlan{before}.NeverLent() >= before.reserve) return is_full;
-  if (is_full) directory_.reserve().Release(kProbeBytes);
-  std::this_thread::sleep_for(kProbeTime);
-  Measure();
-  const DiskUsage after = usage();
-  loan_was_taken_ = after.free < kProbeBytes / 2 &&
-                    after.total + after.preallocated <
-                        before.total + before.preallocated + (before.free + kProbeBytes) / 4;
-  if (loan_was_taken_) next_probe_.store(std::chrono::steady_clock::now() + kProbePause);
-  return loan_was_taken_;
-}
-
-void DiskMeter::BeginLoan(Borrower borrower) {
-  const MutexLock lock(loan_mutex_);
-  ++loans_;
-  if (borrower != Borrower::kCompaction) most_urgent_.store(borrower);
-  if (directory_.reserve().bytes() == 0) return lends_.store(true);
-  if (!lends()) {
-    probes_.store(true);
-    Measure();
-    const bool is_safe = !AnotherProgramTakesFreedSpace();
-    if (const DiskUsage before = usage(); is_safe) {
-      occupied_before_loan_.store(before.Occupied());
-      free_before_loan_.store(before.free);
-    }
-    lends_.store(is_safe);
-    probes_.store(false);
-    if (!lends()) return;
-  }
-  Measure();
-}
-
-// A measurement misses the files that a snapshot writes or removes while it runs. So a loss counts
-// only if it lasts, and if almost nothing is free.
-bool DiskMeter::LendForStep(uint64_t bytes) {
-  constexpr uint64_t kAlmostNothingBytes = uint64_t{64} << 10;
-  constexpr std::chrono::milliseconds kLastingTime{250};
-  const auto seems_taken = [this] {
-    const ReservePlan plan{usage()};
-    return plan.usage.free < kAlmostNothingBytes && plan.LoanWasTaken();
-  };
-  const MutexLock lock(loan_mutex_);
-  if (!lends() || !usage().IsTight()) return true;
-  if (seems_taken()) {
-    std::this_thread::sleep_for(kLastingTime);
-    Measure();
-  }
-  const ReservePlan plan{usage()};
-  const bool taken = seems_taken();
-  loan_was_taken_ = loan_was_taken_ || taken;
-  const uint64_t kept = taken ? plan.usage.reserve : plan.KeptFromStep(bytes);
-  if (kept_from_step_.exchange(kept) != kept) Measure();
-  return !taken;
-}
-
-void DiskMeter::EndLoan(Borrower borrower) {
-  const MutexLock lock(loan_mutex_);
-  HF_CHECK(loans_ > 0);
-  if (borrower == Borrower::kCompaction) {
-    kept_from_step_.store(0);
-  } else {
-    most_urgent_.store(Borrower::kCompaction);
-  }
-  if (--loans_ > 0) {
-    if (usage().IsTight()) Measure();
-    return;
-  }
-  lends_.store(false);
-  const uint64_t occupied_before = occupied_before_loan_.exchange(0);
-  if (!usage().IsTight()) {
-    const MutexLock measuring(measuring_mutex_);
-    return directory_.reserve().LendDownTo(aof::ReserveFile::kNoLoan);
-  }
-  Measure();
-  // The next loan could go the same way.
-  ReservePlan after{usage()};
-  after.usage.occupied_before_loan = occupied_before;
-  if (after.LoanWasTaken()) loan_was_taken_ = true;
+void DiskMeter::EndWork(Work work) {
+  const int before = (work == Work::kSave ? saves_ : cleanings_)--;
+  HF_CHECK(before > 0);
+  if (usage().IsTight()) Measure();
 }
 
 }  // namespace holdfast

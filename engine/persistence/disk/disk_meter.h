@@ -6,7 +6,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -44,19 +43,11 @@ class DiskMeter {
   // A store that has no log, no `save` rules and no checkpoint frees nothing by a snapshot.
   bool SnapshotsHelp(const DiskUsage& usage) const;
 
-  // A repair is a save that first has to repair the tier. Only one of those two runs at a time.
-  enum class Borrower : uint8_t { kCompaction, kSave, kRepair };
-  // The reserve is lent between these two calls, which may nest. BeginLoan can take a quarter of a
-  // second.
-  void BeginLoan(Borrower borrower) HF_EXCLUDES(loan_mutex_);
-  void EndLoan(Borrower borrower) HF_EXCLUDES(loan_mutex_);
-  // A compaction calls it after Measure and before each step, which may write so many bytes. It
-  // returns false if the compaction has to end, because another program takes what it frees.
-  bool LendForStep(uint64_t bytes) HF_EXCLUDES(loan_mutex_);
-  bool lends() const { return lends_.load(); }
-  // This is also true while BeginLoan tests whether the reserve can be lent, and until it repeats a
-  // test that has failed.
-  bool HasBorrower() const;
+  // The reserve makes room for such work between these two calls, which may nest.
+  enum class Work : uint8_t { kSave, kCleaning };
+  void BeginWork(Work work);
+  void EndWork(Work work);
+  bool has_work() const { return saves_.load() > 0 || cleanings_.load() > 0; }
 
  private:
   uint64_t PendingBytes() const;
@@ -68,27 +59,16 @@ class DiskMeter {
   DiskUsage EstimateFiles(uint64_t admitted) const HF_EXCLUDES(mutex_);
   void MeasureVolume(DiskUsage& usage) const;
   void ProbeQuota(DiskUsage& usage) HF_REQUIRES(measuring_mutex_);
-  ReserveLoan CurrentLoan(const DiskUsage& usage) const;
-  bool AnotherProgramTakesFreedSpace() HF_REQUIRES(loan_mutex_);
 
   Core& core_;
   const DataDirectory& directory_;
   const SaveScheduler& scheduler_;
   HistoryRetention history_;
   QuotaEstimate quota_;
-  std::atomic<bool> lends_{false};
-  std::atomic<bool> probes_{false};
-  std::atomic<Borrower> most_urgent_{Borrower::kCompaction};
-  std::atomic<uint64_t> occupied_before_loan_{0};
-  std::atomic<uint64_t> free_before_loan_{0};
-  std::atomic<uint64_t> kept_from_step_{0};
-  std::atomic<std::chrono::steady_clock::time_point> next_probe_{};
+  std::atomic<int> saves_{0};
+  std::atomic<int> cleanings_{0};
 
   // The mutexes are locked in this order.
-  Mutex loan_mutex_;
-  int loans_ HF_GUARDED_BY(loan_mutex_) = 0;
-  // Another program has taken the space of the last loan.
-  bool loan_was_taken_ HF_GUARDED_BY(loan_mutex_) = false;
   Mutex measuring_mutex_;  // It keeps an older measurement from replacing a newer one.
   FileCounter files_ HF_GUARDED_BY(measuring_mutex_);
   mutable Mutex mutex_;

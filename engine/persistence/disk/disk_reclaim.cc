@@ -166,7 +166,7 @@ Status DiskReclaim::RunWithRepeats(Work work, SteadyEvictor& evictor) {
       HF_TRY(RunStep(evictor));
       return {};
     }();
-    SetBorrowing(false);
+    UseReserve(false);
     lacked_room_ = !outcome && outcome.error().code == ErrorCode::kNoSpace;
     if (!lacked_room_ || repeats == kMostRepeats) return outcome;
     const bool refuses = limit_.Ledger().ForWriters().admission == DiskAdmission::kRefused;
@@ -237,7 +237,7 @@ Status DiskReclaim::RunThoroughPass(SteadyEvictor& evictor) {
     running_ = {.tier_bytes = figures.disk_bytes, .compacted_bytes = figures.compacted_bytes};
     tier_->live_tier().SetTableBytes(sizes.TableBytes());
   }
-  SetBorrowing(true);
+  UseReserve(true);
   const bool takes_snapshots = requested_ || limit_.Ledger().IsStuckOnVolume();
   if (takes_snapshots && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
   Status outcome = [&]() -> Status {
@@ -260,22 +260,24 @@ Result<bool> DiskReclaim::RunStep(SteadyEvictor& evictor) {
   limit_.meter().Measure();
   const DiskLedger ledger = limit_.Ledger();
   const bool is_due = ledger.HasLimit() && ledger.StepDue(/*may_drop=*/true);
-  if (!is_due && !borrows_) return false;
-  if (ledger.LacksVolume()) SetBorrowing(true);
+  if (!is_due && !uses_reserve_) return false;
+  if (ledger.LacksVolume()) UseReserve(true);
   const bool drops = ledger.drops() && ledger.usage().tier > ledger.FullTierBytes();
   const auto has_relaxed = [&] { return drops && limit_.Ledger().HasRelaxedSince(ledger); };
-  const Result<SteadyEvictor::Outcome> outcome = evictor.Step(
-      {.room_bytes = ledger.TierCapacity(),
-       .full_bytes = ledger.FullTierBytes(),
-       .least_bytes = drops ? std::optional(ledger.LeastLiveBytes()) : std::nullopt,
-       .is_due = is_due},
-      {.range_bytes = ledger.RangeBytes(),
-       .room =
-           [this](uint64_t wanted_bytes) { return MakeRoom(wanted_bytes, /*may_borrow=*/true); },
-       .after_job = [&]() -> Status {
-         if (!has_relaxed()) return GoOn();
-         return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
-       }});
+  const Result<SteadyEvictor::Outcome> outcome =
+      evictor.Step({.room_bytes = ledger.TierCapacity(),
+                    .full_bytes = ledger.FullTierBytes(),
+                    .least_bytes = drops ? std::optional(ledger.LeastLiveBytes()) : std::nullopt,
+                    .is_due = is_due},
+                   {.range_bytes = ledger.RangeBytes(),
+                    .room =
+                        [this](uint64_t wanted_bytes) {
+                          return MakeRoom(wanted_bytes, /*may_use_reserve=*/true);
+                        },
+                    .after_job = [&]() -> Status {
+                      if (!has_relaxed()) return GoOn();
+                      return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
+                    }});
   can_drop_.store(evictor.can_drop());
   if (!outcome && outcome.error().code == ErrorCode::kUnavailable && has_relaxed()) return false;
   if (!HF_TRY(outcome).ends_pass) return false;
@@ -284,17 +286,17 @@ Result<bool> DiskReclaim::RunStep(SteadyEvictor& evictor) {
   return true;
 }
 
-// The upkeep can wait, so it does not borrow the reserve. Its errors are left for a step to report.
+// The upkeep can wait, so it leaves the reserve alone. Its errors are left for a step to report.
 void DiskReclaim::KeepUp(SteadyEvictor& evictor) {
-  const auto room = [this](uint64_t bytes) { return MakeRoom(bytes, /*may_borrow=*/false); };
+  const auto room = [this](uint64_t bytes) { return MakeRoom(bytes, /*may_use_reserve=*/false); };
   static_cast<void>(
       evictor.cleaner().KeepUp({.range_bytes = limit_.Ledger().RangeBytes(), .room = room}));
 }
 
-void DiskReclaim::SetBorrowing(bool borrows) {
-  if (std::exchange(borrows_, borrows) == borrows) return;
-  if (borrows) return limit_.meter().BeginLoan(DiskMeter::Borrower::kCompaction);
-  limit_.meter().EndLoan(DiskMeter::Borrower::kCompaction);
+void DiskReclaim::UseReserve(bool uses) {
+  if (std::exchange(uses_reserve_, uses) == uses) return;
+  if (uses) return limit_.meter().BeginWork(DiskMeter::Work::kCleaning);
+  limit_.meter().EndWork(DiskMeter::Work::kCleaning);
 }
 
 void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started) {
@@ -378,29 +380,27 @@ void DiskReclaim::RemoveLeftoverTables() {
   next_removal_ = Steady::now() + kPause;
 }
 
-// A job is tried even if it may not fit, because its output can be far smaller than its input. If
-// it fails, the next one may borrow all that a compaction can get.
-Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes, bool may_borrow) {
+uint64_t DiskReclaim::RoomForJob(const DiskLedger& ledger) const {
+  return std::min(ledger.ForJob(), uses_reserve_ ? UINT64_MAX : ledger.ForJobBesideReserve());
+}
+
+// A job is tried even if it may not fit, because its output can be far smaller than its input.
+Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes, bool may_use_reserve) {
   HF_TRY_STATUS(GoOn());
   const DiskLedger ledger = MeasureForJob(wanted_bytes);
-  const uint64_t at_hand =
-      std::min(ledger.ForJob(), borrows_ ? UINT64_MAX : ledger.ForJobBesideReserve());
-  if (at_hand < wanted_bytes || ledger.SnapshotPrecedesJobs()) {
+  if (RoomForJob(ledger) < wanted_bytes || ledger.SnapshotPrecedesJobs()) {
     Status released;
     if (ledger.SnapshotFreesSpace()) released = SnapshotForJob(wanted_bytes);
-    if (released && may_borrow) {
+    if (released && may_use_reserve) {
       released = ReleaseCheckpoints(
           [wanted_bytes](const DiskLedger& now) { return now.LacksVolumeForJob(wanted_bytes); });
     }
     if (!released && released.error().code != ErrorCode::kNoSpace)
       return std::unexpected(std::move(released).error());
     limit_.meter().Measure();
-    if (may_borrow && limit_.Ledger().ForJobBesideReserve() < wanted_bytes) SetBorrowing(true);
+    if (may_use_reserve && limit_.Ledger().ForJobBesideReserve() < wanted_bytes) UseReserve(true);
   }
-  const uint64_t room = limit_.Ledger().ForJob();
-  if (!borrows_) return std::min(room, limit_.Ledger().ForJobBesideReserve());
-  if (limit_.meter().LendForStep(lacked_room_ ? DiskUsage::kUnlimited : room)) return room;
-  return MakeError(ErrorCode::kNoSpace, "another program is filling the disk");
+  return RoomForJob(limit_.Ledger());
 }
 
 }  // namespace holdfast

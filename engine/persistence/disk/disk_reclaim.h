@@ -94,8 +94,9 @@ class DiskReclaim {
   Status ReleaseCheckpoints(const std::function<bool(const DiskLedger&)>& lacks_room);
   DiskLedger MeasureForJob(uint64_t wanted_bytes);
   void RemoveLeftoverTables();
-  Result<uint64_t> MakeRoom(uint64_t wanted_bytes, bool may_borrow);
-  void SetBorrowing(bool borrows);
+  uint64_t RoomForJob(const DiskLedger& ledger) const;
+  Result<uint64_t> MakeRoom(uint64_t wanted_bytes, bool may_use_reserve);
+  void UseReserve(bool uses);
   void RequestSnapshot() HF_EXCLUDES(mutex_);
   Status GoOn() const;
 
@@ -120,7 +121,7 @@ class DiskReclaim {
   std::optional<State> attempted_;
   bool lacked_room_ = false;  // The last work failed for that reason.
   bool requested_ = false;    // COMPACT is waiting for the running pass.
-  bool borrows_ = false;
+  bool uses_reserve_ = false;
 
   mutable Mutex mutex_;
   CondVar changed_;

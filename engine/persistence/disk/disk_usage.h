@@ -46,12 +46,9 @@ struct DiskUsage {
   bool doubts_quota = false;   // A second probe has yet to confirm `quota`.
   bool hides_quota = false;    // Only a failed write would show a quota.
   bool lacks_inodes = false;   // No further file can be created there.
-  bool saving = false;         // A save has asked for a loan of the reserve.
-  // These were Occupied and `free` when the current loan of the reserve began.
-  uint64_t occupied_before_loan = 0;
-  uint64_t free_before_loan = 0;
-  uint64_t kept_from_step = 0;  // This is ReservePlan::KeptFromStep for the running step.
-  bool is_saved = false;        // Nothing has changed since the last snapshot or rewrite.
+  bool saving = false;         // A snapshot or a rewrite is running.
+  bool cleaning = false;       // Steps or a repair need the space of the reserve.
+  bool is_saved = false;       // Nothing has changed since the last snapshot or rewrite.
   // The store has no keys, or its tier has yet to drop a flushed database. This is measured only
   // for a save.
   bool is_flushed = false;

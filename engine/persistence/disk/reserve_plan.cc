@@ -43,12 +43,8 @@ uint64_t ReservePlan::Slack() const {
 // it frees the log. FLUSHALL must remain possible if it fails all the same, or if another program
 // takes its room, so only the snapshot after a flush gets the last space. A compaction never gets
 // the room for deletions, because it frees nothing before the next snapshot.
-uint64_t ReservePlan::NeverLent() const {
-  if (!usage.saving) return std::max(ForDeletions(), usage.kept_from_step);
-  if (usage.compacting > 0) {
-    return std::max(ForDeletions(),
-                    ExcessOver(usage.kept_from_step, ForSnapshot() + kEmptySnapshotBytes));
-  }
+uint64_t ReservePlan::LeastReserve() const {
+  if (!usage.saving || usage.compacting > 0) return ForDeletions();
   const uint64_t both = usage.free + usage.reserve;
   if (usage.pending < kEmptySnapshotBytes && both < 2 * ForDeletions()) {
     // Without a tier, nothing shows that the few keys are newer than a flush.
@@ -63,40 +59,19 @@ uint64_t ReservePlan::NeverLent() const {
   return may_fit && !fits_without ? kEmptySnapshotBytes : ForDeletions();
 }
 
-uint64_t ReservePlan::KeptFromStep(uint64_t bytes) const {
-  return ExcessOver(usage.reserve, ExcessOver(bytes + kEmptySnapshotBytes, usage.free));
-}
-
-bool ReservePlan::LoanWasTaken() const {
-  constexpr uint64_t kToleranceBytes = kVolumeMegabyte / 4;
-  if (usage.quota != 0) return false;
-  return usage.occupied_before_loan != 0 && usage.Occupied() + 2 * usage.free + kToleranceBytes <
-                                                usage.occupied_before_loan + usage.free_before_loan;
-}
-
-uint64_t ReservePlan::ReserveTarget(ReserveLoan loan) const {
-  constexpr uint64_t kPartOfTolerance = 16;
-  constexpr uint64_t kPartOfSlackOnDemand = 4;  // Only the next log file and the hot list need it.
+uint64_t ReservePlan::ReserveTarget() const {
   const uint64_t wanted = usage.IsTight() ? Needed() : OnLargeVolume();
-  if (wanted == 0) return 0;
-  const uint64_t both = usage.free + usage.reserve;
-  if (loan != ReserveLoan::kNone) {
-    uint64_t lent = Slack() / kPartOfSlackOnDemand;
-    if (loan != ReserveLoan::kOnDemand) lent = Slack() + ForSnapshot() + usage.pending / 4;
-    if (loan == ReserveLoan::kRepair) lent += ForCompaction() / 2;
-    const uint64_t released = ExcessOver(lent, usage.free_before_loan);
-    const uint64_t unlent =
-        ExcessOver(usage.occupied_before_loan, released + usage.Occupied() - usage.reserve);
-    const uint64_t kept = std::min(std::max(NeverLent(), unlent), usage.reserve);
-    const uint64_t taken_back = usage.saving ? 0 : std::min(ForDeletions(), both / 2);
-    return std::min(wanted, std::max({ExcessOver(both, lent), kept, taken_back}));
-  }
+  const bool works = usage.saving || usage.cleaning;
+  uint64_t left_free = Slack();
+  if (works) left_free += ForSnapshot() + usage.pending / 4;
+  if (usage.cleaning) left_free += ForCompaction() / 2;
   // The file is not resized for every small change of the data.
-  const uint64_t tolerance = wanted / kPartOfTolerance;
-  if (usage.reserve >= wanted && usage.reserve <= wanted + 2 * tolerance && usage.free >= Slack())
+  const uint64_t tolerance = wanted / 16;
+  if (usage.reserve >= wanted && usage.reserve <= wanted + 2 * tolerance && usage.free >= left_free)
     return usage.reserve;
-  const uint64_t possible = ExcessOver(both, Slack());
-  return std::min(wanted + tolerance, std::max(possible, std::min(wanted, usage.reserve)));
+  const uint64_t kept = std::min(works ? LeastReserve() : wanted, usage.reserve);
+  return std::min(wanted + tolerance,
+                  std::max(ExcessOver(usage.free + usage.reserve, left_free), kept));
 }
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
 // Computes how much space a store needs to get out of a full disk by deleting, and how much of that
-// its reserve file holds or lends. It needs room for its next snapshot, for one job of a
+// its reserve file holds. It needs room for its next snapshot, for one job of a
 // compaction, and for logging deletions. The DiskLedger grants only what these floors leave of the
 // volume.
 //
@@ -11,13 +11,6 @@
 #include "engine/persistence/disk/disk_usage.h"
 
 namespace holdfast {
-
-enum class ReserveLoan : uint8_t {
-  kNone,
-  kOnDemand,  // The tier takes what it needs write by write (ReserveFile::WriteWithRoom).
-  kSnapshot,  // The room for a snapshot is released in advance.
-  kRepair,    // So is the room for a copy of the largest table.
-};
 
 struct ReservePlan {
   // A store of at least four times this size holds this much on any volume, because another
@@ -35,19 +28,11 @@ struct ReservePlan {
   // This much stays free while writes are accepted, for the log to grow and for evictions.
   uint64_t Slack() const;
 
-  // The size that the reserve file should have. During a loan, it gives up what the borrower
-  // needs in advance beyond the free space. What another program takes of that space is not
-  // replaced before the next loan.
-  uint64_t ReserveTarget(ReserveLoan loan) const;
-  // No loan takes the reserve below this size.
-  uint64_t NeverLent() const;
-  // A step of a compaction that writes so many bytes may borrow only what is not free now, and has
-  // to leave this much. If another program takes the free space meanwhile, the step fails instead
-  // of turning the reserve into files whose space that program gets later.
-  uint64_t KeptFromStep(uint64_t bytes) const;
-  // The store has lost more space since the loan began than is free now. The estimate of a quota
-  // cannot show that.
-  bool LoanWasTaken() const;
+  // The size that the reserve file should have. While the store saves or cleans, the file gives up
+  // what that work needs beyond the free space.
+  uint64_t ReserveTarget() const;
+  // No such work takes the reserve below this size.
+  uint64_t LeastReserve() const;
 };
 
 }  // namespace holdfast

@@ -142,7 +142,7 @@ Status DumpFile::BeginRecord() {
 
 Status DumpFile::WriteRecord() {
   if (!has_log_directory_) return {};
-  return aof::WriteDumpRecord(directory_.borrowing_files(), RecordPath(), record_);
+  return aof::WriteDumpRecord(core_.file_system(), RecordPath(), record_);
 }
 
 // A full disk must not stop a start. An outdated record could make the next start load the file in

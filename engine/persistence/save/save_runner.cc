@@ -41,8 +41,7 @@ std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) 
                                  .repair = repair_,
                                  .before_cut = options.before_cut};
   if (directory_.has_tier())
-    return std::make_unique<SnapshotRun>(std::move(environment), *directory_.tier(),
-                                         directory_.borrowing_files());
+    return std::make_unique<SnapshotRun>(std::move(environment), *directory_.tier());
   HF_CHECK(logs);
   return std::make_unique<LogRewrite>(std::move(environment), core_.log().congested());
 }

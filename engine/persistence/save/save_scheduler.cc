@@ -142,10 +142,12 @@ void SaveScheduler::RunMaintenance() {
         break;
       case Task::kSave: {
         const bool repairs = directory_.has_tier() && directory_.tier()->repair().HasNewDamage();
-        const auto borrower = repairs ? DiskMeter::Borrower::kRepair : DiskMeter::Borrower::kSave;
-        disk_guard_->limit().meter().BeginLoan(borrower);
+        DiskMeter& meter = disk_guard_->limit().meter();
+        if (repairs) meter.BeginWork(DiskMeter::Work::kCleaning);
+        meter.BeginWork(DiskMeter::Work::kSave);
         RunSave(options);
-        disk_guard_->limit().meter().EndLoan(borrower);
+        meter.EndWork(DiskMeter::Work::kSave);
+        if (repairs) meter.EndWork(DiskMeter::Work::kCleaning);
         break;
       }
       case Task::kTurnLogOff:

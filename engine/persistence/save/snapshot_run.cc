@@ -84,8 +84,8 @@ constexpr auto kCongestedPause = std::chrono::milliseconds(1);
 
 }  // namespace
 
-SnapshotRun::SnapshotRun(RewriteEnvironment environment, ColdTier& tier, FileSystem& metadata_files)
-    : environment_(std::move(environment)), tier_(tier), metadata_files_(metadata_files) {}
+SnapshotRun::SnapshotRun(RewriteEnvironment environment, ColdTier& tier)
+    : environment_(std::move(environment)), tier_(tier) {}
 
 std::string SnapshotRun::PathOf(const std::string& name) const {
   return aof::JoinPath(environment_.directory, name);
@@ -202,7 +202,8 @@ Result<RewriteOutcome> SnapshotRun::Take() {
   });
   HF_TRY_STATUS(CheckTrust());
   const std::string name = environment_.catalog->NextCheckpointName();
-  Status made = snapshot::LinkCheckpoint(tier_.live_tier(), metadata_files_, PathOf(name));
+  Status made =
+      snapshot::LinkCheckpoint(tier_.live_tier(), environment_.core->file_system(), PathOf(name));
   if (made) hold->NoteLinked();
   hold.reset();
   if (made) CorrectCounts();
@@ -255,7 +256,7 @@ std::string SnapshotRun::PreviousCheckpoint() const {
 // S5.
 Status SnapshotRun::Seal(const std::string& name) {
   Core& core = *environment_.core;
-  FileSystem& files = metadata_files_;
+  FileSystem& files = environment_.core->file_system();
   metadata_.id = core.random().NextRandom();
   metadata_.hash_key = environment_.catalog->manifest().hash_key.value();
   // An operator may have copied the checkpoint that the store began with, and not synced it.
@@ -288,10 +289,10 @@ Status SnapshotRun::PutTypes(const std::string& checkpoint) {
     if (!is_late && !cancelled_.load(std::memory_order_relaxed)) return {};
     return MakeError(ErrorCode::kUnavailable, "the store is closing");
   };
-  const bool has_damage =
-      HF_TRY(metadata_files_.Exists(aof::JoinPath(checkpoint, snapshot::kDamageFile)));
+  const bool has_damage = HF_TRY(
+      environment_.core->file_system().Exists(aof::JoinPath(checkpoint, snapshot::kDamageFile)));
   return snapshot::PutTypeFiles(
-      metadata_files_, checkpoint,
+      environment_.core->file_system(), checkpoint,
       tier_.stored_types().Settle(checkpoint, metadata_, has_damage, proceed));
 }
 

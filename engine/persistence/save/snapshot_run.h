@@ -29,7 +29,7 @@ class ColdTier;
 
 class SnapshotRun final : public BackgroundRewrite, private keyspace::CutSink {
  public:
-  SnapshotRun(RewriteEnvironment environment, ColdTier& tier, FileSystem& metadata_files);
+  SnapshotRun(RewriteEnvironment environment, ColdTier& tier);
 
   Result<RewriteOutcome> Run() override;
   void Cancel() override { cancelled_.store(true, std::memory_order_relaxed); }
@@ -53,7 +53,6 @@ class SnapshotRun final : public BackgroundRewrite, private keyspace::CutSink {
 
   const RewriteEnvironment environment_;
   ColdTier& tier_;
-  FileSystem& metadata_files_;
   snapshot::CheckpointMetadata metadata_;
   uint64_t sealed_bytes_ = 0;
   // The code of the function libraries, as it was at the cut.

@@ -48,7 +48,7 @@ void ImpairIfStalled(Health& health, const config::Config& config, std::string_v
 // never that of the next snapshot or compaction. The store measures its volume often only while
 // that is tight. Otherwise the caller sets the bytes.
 EntryRoom RoomForEntries(Store& store, const DiskLedger& ledger) {
-  EntryRoom room{.is_being_made = store.log().disk_guard().limit().meter().lends() &&
+  EntryRoom room{.is_being_made = store.log().disk_guard().limit().meter().has_work() &&
                                   !store.log().scheduler().SnapshotsFail()};
   if (ledger.IsTight()) {
     room.bytes = ledger.ForEntries();
@@ -195,7 +195,7 @@ void HealthMonitor::CheckSpace(Store& store, Health& health) {
   // A snapshot may need more than is free, and a quota does not show in the free space.
   if (store.log().scheduler().DiskWasFull()) health.free_bytes = 0;
   // The space that the store has released for a snapshot or a compaction is not for the log.
-  if (!limit.meter().lends()) log_files_.Refill();
+  if (!limit.meter().has_work()) log_files_.Refill();
 }
 
 void HealthMonitor::CheckReads(Health& health) {

@@ -12,7 +12,7 @@ namespace {
 
 class ReserveFileTest : public testing::Test {
  protected:
-  static constexpr uint64_t kHeldBytes = 8 * ReserveFile::kLastBytes;
+  static constexpr uint64_t kHeldBytes = uint64_t{1} << 20;
   static constexpr int64_t kSecondNs = 1'000'000'000;
 
   void SetUp() override {
@@ -24,27 +24,9 @@ class ReserveFileTest : public testing::Test {
   }
   void TearDown() override { std::filesystem::remove_all(directory_); }
 
-  // Returns what the reserve still holds during a write for which no disk has room.
-  uint64_t HeldDuringHugeWrite(ReserveFile::Share share) {
-    uint64_t held = UINT64_MAX;
-    reserve_.WriteWithRoom(uint64_t{1} << 60, share, [&] { held = reserve_.bytes(); });
-    return held;
-  }
-
   std::string directory_;
   ReserveFile reserve_;
 };
-
-TEST_F(ReserveFileTest, NoWriteBorrowsWithoutALoan) {
-  EXPECT_EQ(HeldDuringHugeWrite(ReserveFile::Share::kLent), kHeldBytes);
-  EXPECT_EQ(HeldDuringHugeWrite(ReserveFile::Share::kMetadata), kHeldBytes);
-}
-
-TEST_F(ReserveFileTest, OnlyTheMetadataOfASnapshotBorrowsBelowTheFloor) {
-  reserve_.LendDownTo(kHeldBytes / 4);
-  EXPECT_EQ(HeldDuringHugeWrite(ReserveFile::Share::kLent), kHeldBytes / 4);
-  EXPECT_EQ(HeldDuringHugeWrite(ReserveFile::Share::kMetadata), ReserveFile::kLastBytes);
-}
 
 TEST_F(ReserveFileTest, AWriteWaitsOnlyIfRoomIsExpectedForIt) {
   EXPECT_FALSE(reserve_.ShouldWait(0, kSecondNs));

@@ -119,10 +119,10 @@ class DiskControlModel {
     Save();
     if (seen_.now_ms >= next_watch_ms_) Watch();
     seen_.files = std::max(seen_.files, Files() + seen_.history);
-    // Only snapshots, some steps and deletions may borrow the reserve. The log waits for the room
-    // that they have taken, which the model treats as a short extension of the loan.
-    if (saving_ != Saving::kNo || borrows_ || has_deleted) loan_ends_ms_ = seen_.now_ms + 100;
-    if (seen_.now_ms <= loan_ends_ms_) reserve_ = std::clamp(reserve_ + Free(), 0.0, reserve_);
+    // Only snapshots, some steps and deletions get the space of the reserve. The log waits for the
+    // room that they have taken, which the model treats as a short extension of their work.
+    if (saving_ != Saving::kNo || uses_reserve_ || has_deleted) work_ends_ms_ = seen_.now_ms + 100;
+    if (seen_.now_ms <= work_ends_ms_) reserve_ = std::clamp(reserve_ + Free(), 0.0, reserve_);
     seen_.free = Free();
     seen_.live = Keys();
     each_tick_();
@@ -257,9 +257,8 @@ class DiskControlModel {
     seen_.history = std::min(seen_.history, static_cast<double>(Ledger().ForHistory()));
     usage_.history = Whole(seen_.history);
     usage_.free = Whole(Free());
-    if (!borrows_ && saving_ == Saving::kNo) {
-      const auto target =
-          static_cast<double>(ReservePlan{usage_}.ReserveTarget(ReserveLoan::kNone));
+    if (!uses_reserve_ && saving_ == Saving::kNo) {
+      const auto target = static_cast<double>(ReservePlan{usage_}.ReserveTarget());
       reserve_ = std::min(target, reserve_ + std::max(Free(), 0.0));
     }
     usage_.reserve = Whole(reserve_);
@@ -283,7 +282,7 @@ class DiskControlModel {
                                                   now, grant.largest_step));
     deletion_bound_ = bound_ + static_cast<double>(ledger.ForDeletionsOnVolume());
     deletion_burst_ = static_cast<double>(ledger.ForDeletions());
-    holds_deletions_ = (borrows_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();
+    holds_deletions_ = (uses_reserve_ || saving_ != Saving::kNo) && ledger.DeletionsMustWait();
     if (ledger.SnapshotDue(stepping_)) StartSave();
     const int64_t open_ms = last_write_ms_ == seen_.now_ms ? 20 : 100;
     next_watch_ms_ =
@@ -304,16 +303,16 @@ class DiskControlModel {
   }
 
   uint64_t RoomForJob() const {
-    return std::min(Ledger().ForJob(), borrows_ ? UINT64_MAX : Ledger().ForJobBesideReserve());
+    return std::min(Ledger().ForJob(), uses_reserve_ ? UINT64_MAX : Ledger().ForJobBesideReserve());
   }
 
-  double MakeRoom(double wanted, bool may_borrow = true) {
+  double MakeRoom(double wanted, bool may_use_reserve = true) {
     Measure();
     if (RoomForJob() < Whole(wanted) || Ledger().SnapshotPrecedesJobs()) {
       claimed_ = wanted;
       if (Ledger().SnapshotFreesSpace()) Snapshot();
       claimed_ = 0;
-      if (may_borrow && Ledger().ForJobBesideReserve() < Whole(wanted)) borrows_ = true;
+      if (may_use_reserve && Ledger().ForJobBesideReserve() < Whole(wanted)) uses_reserve_ = true;
     }
     return static_cast<double>(RoomForJob());
   }
@@ -415,7 +414,7 @@ class DiskControlModel {
     Measure();
     if (!is_thorough && !Ledger().StepDue(/*may_drop=*/true)) return;
     ++seen_.steps;
-    if (Ledger().LacksVolume()) borrows_ = true;
+    if (Ledger().LacksVolume()) uses_reserve_ = true;
     if (strings_.bytes >= 1) MakeRoom(std::min(strings_.bytes, Range() / 2));
     const DiskLedger ledger = Ledger();
     const auto least = static_cast<double>(ledger.LeastLiveBytes());
@@ -437,20 +436,20 @@ class DiskControlModel {
       lag_of_rows_ += taken / bytes;
       untaken_strings_ -= taken;
     }
-    borrows_ = is_thorough;
+    uses_reserve_ = is_thorough;
   }
 
   void RunThoroughPass() {
     const int64_t started_ms = seen_.now_ms;
     const bool takes_snapshots = Ledger().IsStuckOnVolume();
-    borrows_ = true;
+    uses_reserve_ = true;
     if (takes_snapshots && log_ > 0) Snapshot();
     Land();
     untaken_rows_ = rows_.bytes;
     untaken_strings_ = strings_.bytes;
     while (untaken_rows_ >= 1 || untaken_strings_ >= 1) RunStep(/*is_thorough=*/true);
     if (takes_snapshots) Snapshot();
-    borrows_ = false;
+    uses_reserve_ = false;
     Measure();
     const int64_t longest_ms = Ledger().IsStuckOnVolume() ? 2000 : 60'000;
     next_attempt_ms_ =
@@ -495,12 +494,12 @@ class DiskControlModel {
   double deletion_burst_ = 0;
   bool holds_deletions_ = false;
   double reserve_ = 0;
-  int64_t loan_ends_ms_ = 0;
+  int64_t work_ends_ms_ = 0;
   double dump_grant_ = 0;
   int skipped_ = 0;
   int64_t next_watch_ms_ = 0;
 
-  bool borrows_ = false;
+  bool uses_reserve_ = false;
   bool stepping_ = false;
   double lag_of_rows_ = 0;
   // A thorough pass has yet to take so much.

@@ -36,7 +36,7 @@ Inputs Cache(uint64_t tier, uint64_t outside) {
 // it.
 Inputs OnVolume(uint64_t tier_mb, uint64_t free_mb, bool drops = false) {
   DiskUsage usage{.total = tier_mb * kMb, .tier = tier_mb * kMb, .free = 500 * kMb};
-  usage.reserve = ReservePlan{usage}.ReserveTarget(ReserveLoan::kNone);
+  usage.reserve = ReservePlan{usage}.ReserveTarget();
   usage.free = free_mb * kMb;
   return {.drops = drops, .usage = usage};
 }
@@ -270,11 +270,11 @@ TEST(DiskLedger, DeletionsAreSlowedAtMaxDiskButKeepRoomAfterItWasLowered) {
 TEST(DiskLedger, DeletionsLeaveWritersTheirRoomOnAVolumeUnlessTheDataNearlyFillsIt) {
   Inputs database = OnVolume(800, 40);
   const uint64_t unhindered = DiskLedger(database).ForDeletions();
-  EXPECT_GT(unhindered, 10 * kMb);
+  EXPECT_GT(unhindered, 5 * kMb);
   database.usage.unmerged = 200 * kMb;
   EXPECT_LT(DiskLedger(database).ForDeletions(), kMb);
   database.usage.free = 300 * kMb;
-  EXPECT_EQ(DiskLedger(database).ForDeletions(), unhindered);
+  EXPECT_GT(DiskLedger(database).ForDeletions(), unhindered);
 }
 
 // Each deletion changes many pages, and no job finds room to free anything.

@@ -126,12 +126,9 @@ struct LiveTierFigures {
 // The sizes of the tables that the tier uses, and of its spill log.
 struct LiveTierLayout {
   uint64_t bytes = 0;
-  uint64_t unmerged_bytes = 0;  // This part has not reached the bottom level.
-  uint64_t hint_bytes = 0;      // This part holds expiry hints.
-  uint64_t piece_bytes = 0;     // This part lies in piece tables.
-  // This part of the merged bytes is dead pieces, which the last cleaning has left.
-  uint64_t tolerated_bytes = 0;
-  uint64_t string_bytes = 0;      // This part of `piece_bytes` is in tables with separate strings.
+  uint64_t unmerged_bytes = 0;    // This part has not reached the bottom level.
+  uint64_t hint_bytes = 0;        // This part holds expiry hints.
+  uint64_t piece_bytes = 0;       // This part lies in piece tables.
   uint64_t dead_piece_bytes = 0;  // The sweeps have found so much of `piece_bytes` to be dead.
   uint64_t long_value_bytes = 0;  // This part of `bytes` lies in `chunks`.
   uint64_t erased_long_value_bytes = 0;  // About so much of those is dead.

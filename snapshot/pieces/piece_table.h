@@ -78,10 +78,6 @@ class PieceTable {
   bool settled() const { return settled_live_bytes_.load() != kNotSettled; }
   // The whole table, or what has died in it since it was settled.
   uint64_t UnsettledBytes() const;
-  // What was dead when it was settled.
-  uint64_t ToleratedBytes() const {
-    return bytes() - std::min(bytes(), settled_live_bytes_.load());
-  }
   // The value of PieceTables::Clock when its pieces landed, or were last chosen for an eviction.
   uint64_t queued_at() const { return queued_at_.load(); }
   void SetQueuedAt(uint64_t clock) { queued_at_.store(clock); }

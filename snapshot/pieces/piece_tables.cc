@@ -322,14 +322,12 @@ PieceTables::Totals PieceTables::Sum() const {
     totals.bytes += table->bytes();
     totals.live_bytes += table->LiveBytes();
     totals.unsettled_bytes += table->UnsettledBytes();
-    totals.tolerated_bytes += table->ToleratedBytes();
     if (table->marks().ListsChunks()) totals.string_bytes += table->bytes();
     if (!table->marks().ListsOnlyOneString())
       totals.largest_bytes = std::max(totals.largest_bytes, table->bytes());
     totals.memory_bytes += table->MemoryBytes();
   }
   HF_CHECK(totals.live_bytes <= totals.bytes);
-  HF_CHECK(totals.tolerated_bytes <= totals.bytes);
   changes_in_totals_ = changes;
   totals_expire_ = now + kLifetimeOfTotals;
   totals_ = totals;

@@ -31,10 +31,9 @@ class PieceTables {
     uint64_t bytes = 0;
     uint64_t live_bytes = 0;
     uint64_t unsettled_bytes = 0;
-    uint64_t tolerated_bytes = 0;  // These were dead when their tables were settled.
-    uint64_t string_bytes = 0;     // The tables that have separate strings take so much.
-    uint64_t largest_bytes = 0;    // This is the largest table that may have to be rewritten.
-    uint64_t memory_bytes = 0;     // This leaves out the offsets.
+    uint64_t string_bytes = 0;   // The tables that have separate strings take so much.
+    uint64_t largest_bytes = 0;  // This is the largest table that may have to be rewritten.
+    uint64_t memory_bytes = 0;   // This leaves out the offsets.
   };
 
   PieceTables(std::shared_ptr<rocksdb::FileSystem> disk, size_t most_open_files);

@@ -397,17 +397,14 @@ LiveTierLayout LiveTier::Layout() const {
   const PieceTables::Totals pieces = database_->piece_family->tables().Sum();
   layout.bytes += piece_bytes;
   layout.piece_bytes = piece_bytes;
-  layout.string_bytes = std::min(piece_bytes, pieces.string_bytes);
   layout.largest_table_bytes = std::max(layout.largest_table_bytes, pieces.largest_bytes);
   layout.compacting_bytes += database_->piece_family->rewriting_bytes();
-  const uint64_t unmerged_piece_bytes = std::min(piece_bytes, pieces.unsettled_bytes);
-  layout.unmerged_bytes += unmerged_piece_bytes;
-  layout.tolerated_bytes = std::min(piece_bytes - unmerged_piece_bytes, pieces.tolerated_bytes);
+  layout.unmerged_bytes += std::min(piece_bytes, pieces.unsettled_bytes);
   layout.dead_piece_bytes = std::min(piece_bytes, pieces.bytes - pieces.live_bytes);
   // The files include the tables that the running compactions have finished.
   const uint64_t needed_bytes = layout.bytes - layout.spill_bytes + layout.compacting_bytes;
   layout.obsolete_bytes = file_bytes - std::min(file_bytes, needed_bytes);
-  HF_CHECK(layout.unmerged_bytes + layout.tolerated_bytes <= layout.bytes);
+  HF_CHECK(layout.unmerged_bytes <= layout.bytes);
   return layout;
 }
 

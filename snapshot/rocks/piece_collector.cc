@@ -95,8 +95,7 @@ std::chrono::milliseconds PieceCollector::RunRound() {
   // The checkpoint still links what is rewritten, so `max-disk` needs time to take snapshots.
   const bool paced = effort == Effort::kIdle && cleaner.HasDiskLimit();
   const int most_jobs = effort == Effort::kIdle ? 1 : kJobsPerRound;
-  // A piecewise compaction or an eviction cleans the tables itself, and sees that each job has
-  // room.
+  // A step cleans the tables itself, and sees that each job has room.
   const bool others_clean = database_.compacts_piecewise.load() || database_.sweep_debt.is_paused();
   const bool is_needed = !others_clean || short_of_room || cleaner.Congested();
   int jobs = 0;
@@ -116,7 +115,7 @@ PieceCollector::Backlog PieceCollector::SweepWholeValues() {
   constexpr int kMostBatches = 32;
   constexpr int kCalmBatches = 2;
   SweepDebt& debt = database_.sweep_debt;
-  // The caller of a piecewise compaction checks all values.
+  // A thorough pass checks all values.
   if (database_.compacts_piecewise.load() || debt.is_paused()) return Backlog::kNone;
   debt.Update();
   for (int batch = 0, calm = 0; debt.total() > 0 && !cancelled(); ++batch) {

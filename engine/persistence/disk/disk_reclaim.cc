@@ -163,7 +163,7 @@ Status DiskReclaim::RunWithRepeats(Work work, SteadyEvictor& evictor) {
   for (int repeats = 0;; ++repeats) {
     Status outcome = [&]() -> Status {
       if (work == Work::kThoroughPass) return RunThoroughPass(evictor);
-      HF_TRY(RunStep(evictor));
+      HF_TRY(RunStep(evictor, /*is_thorough=*/false));
       return {};
     }();
     UseReserve(false);
@@ -243,7 +243,7 @@ Status DiskReclaim::RunThoroughPass(SteadyEvictor& evictor) {
   Status outcome = [&]() -> Status {
     const snapshot::RangeCleaner::Pass pass(tier_->live_tier(), sizes.RangeBytes());
     evictor.BeginThoroughPass();
-    while (!HF_TRY(RunStep(evictor))) KeepUp(evictor);
+    while (!HF_TRY(RunStep(evictor, /*is_thorough=*/true))) KeepUp(evictor);
     return {};
   }();
   if (outcome && takes_snapshots) outcome = Snapshot();
@@ -256,11 +256,11 @@ Status DiskReclaim::RunThoroughPass(SteadyEvictor& evictor) {
 
 // Returns true if the step has ended a pass. It often seems due only because the last measurement
 // is older than the previous step.
-Result<bool> DiskReclaim::RunStep(SteadyEvictor& evictor) {
+Result<bool> DiskReclaim::RunStep(SteadyEvictor& evictor, bool is_thorough) {
   limit_.meter().Measure();
   const DiskLedger ledger = limit_.Ledger();
   const bool is_due = ledger.HasLimit() && ledger.StepDue(/*may_drop=*/true);
-  if (!is_due && !uses_reserve_) return false;
+  if (!is_due && !is_thorough) return false;
   if (ledger.LacksVolume()) UseReserve(true);
   const bool drops = ledger.drops() && ledger.usage().tier > ledger.FullTierBytes();
   const auto has_relaxed = [&] { return drops && limit_.Ledger().HasRelaxedSince(ledger); };

@@ -85,7 +85,7 @@ class DiskReclaim {
   Work DueWork(const DiskLedger& ledger, bool may_drop);
   Status RunWithRepeats(Work work, SteadyEvictor& evictor) HF_EXCLUDES(mutex_);
   Status RunThoroughPass(SteadyEvictor& evictor) HF_EXCLUDES(mutex_);
-  Result<bool> RunStep(SteadyEvictor& evictor) HF_EXCLUDES(mutex_);
+  Result<bool> RunStep(SteadyEvictor& evictor, bool is_thorough) HF_EXCLUDES(mutex_);
   void KeepUp(SteadyEvictor& evictor);
   void PauseAfterLackOfRoom();
   void NoteOutcome(const Status& outcome, Steady::time_point started);

@@ -74,7 +74,7 @@ TEST_F(EvictionStepTest, ATierWithoutSeparateStringsHasNothingToTake) {
   ASSERT_TRUE(Land(NewStrings(0, kEach, 100)));
   lands_as_released_ = true;
   ASSERT_TRUE(Land(NewStrings(kEach, kEach + 1, kLargeStringBytes + 1)));
-  EXPECT_EQ(tier_->Layout().string_bytes, 0U);
+  EXPECT_EQ(tier_->Layout().piece_bytes, 0U);
   EvictionStep step(*tier_);
   EXPECT_FALSE(EvictionStep::IsInPieceTables(*tier_, HeaderNamed(NameAt(kEach)).value_id));
   const EvictionStep::Tables tables = step.TakeOldest(kNowMs);
@@ -86,7 +86,7 @@ TEST_F(EvictionStepTest, ATierWithoutSeparateStringsHasNothingToTake) {
 TEST_F(EvictionStepTest, ItTakesTheOldestTablesAndListsExactlyTheirKeys) {
   ASSERT_TRUE(Land(NewStrings(0, kEach), /*expiry_ms=*/1234));
   LandTables(1, 5);
-  EXPECT_NEAR(tier_->Layout().string_bytes, 5 * kEach * kUsualBytes, 5 * kSlackBytes);
+  EXPECT_NEAR(tier_->Layout().piece_bytes, 5 * kEach * kUsualBytes, 5 * kSlackBytes);
   EvictionStep step(*tier_);
   const EvictionStep::Tables tables = step.TakeOldest(kNowMs);
   ASSERT_EQ(NamesIn(tables), NamesBetween(0, 3 * kEach));

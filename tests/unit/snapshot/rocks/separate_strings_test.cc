@@ -389,7 +389,7 @@ TEST_F(SeparateStringsTest, ASteadyCleaningLeavesAnEighthDeadAndRewritesLess) {
     const uint64_t live_bytes = (model_.size() - erasures.size()) * kUsualBytes;
     EXPECT_LT(PieceTableBytes() * (steady ? 87 : 97), live_bytes * 100);
     EXPECT_EQ(tier_->Layout().unmerged_bytes, 0U);
-    EXPECT_EQ(tier_->Layout().tolerated_bytes > kUsualBytes, steady);
+    EXPECT_EQ(tier_->Layout().dead_piece_bytes > kUsualBytes, steady);
     ExpectModel();
   }
   EXPECT_GT(rewritten[true], 0U);

@@ -10,7 +10,7 @@
 One client writes as fast as it may, in pipelines of at most 1/256 of the size. A cache gets new
 keys, and evicts with allkeys-lru. The server has a tenth of the size as `maxmemory`. The sizes of
 the values vary from half to one and a half times their mean, except in `mixed`, where they are
-log-uniform from 128 bytes to 128 KB.
+log-uniform from 128 bytes to 128 KB. In `mixed-ttl`, every other value expires after two seconds.
 
 After it has written 1.2 times the size, the client writes the size once more in five rounds. The
 builds take each round one after another, and those that wait are suspended. The live data is the
@@ -45,6 +45,7 @@ ROUNDS = 5
 WARM_UP_SIZES = 1.2
 POOL_BYTES = 64 * MB
 HASH_FIELDS = 8
+LONGEST_FIELD_BYTES = 2000
 
 
 class Load(NamedTuple):
@@ -59,7 +60,8 @@ class Load(NamedTuple):
 
 LOADS = {"200b": Load(200), "1kb": Load(1000), "8kb": Load(8000), "mixed": Load(18900, "mixed"),
          "text": Load(1000, "text"), "ttl": Load(1000, "ttl"), "hash": Load(1000, "hash"),
-         "2mb": Load(2_000_000)}
+         "1.1mb": Load(1_100_000), "16mb": Load(16_000_000), "large-hash": Load(400_000, "hash"),
+         "mixed-ttl": Load(8000, "mixed-ttl")}
 
 
 def new_pool(load: Load) -> bytes:
@@ -104,9 +106,12 @@ class FullStore(Server):
                    else self.load.mean_bytes * (0.5 + share))
         begin = int(self.random.random() * (len(self.pool) - size))
         value = self.pool[begin:begin + size]
+        if self.load.form.endswith("ttl"):
+            is_brief = self.load.form == "mixed-ttl" and self.sent % 2 == 0
+            return ("SET", key, value, "EX", 2 if is_brief else 3600), size
         if self.load.form != "hash":
-            return ("SET", key, value, *(("EX", 3600) if self.load.form == "ttl" else ())), size
-        step = size // HASH_FIELDS + 1
+            return ("SET", key, value), size
+        step = min(size // HASH_FIELDS + 1, LONGEST_FIELD_BYTES)
         fields = [(b"field%d" % (at // step), value[at:at + step]) for at in range(0, size, step)]
         return ("HSET", key, *(part for field in fields for part in field)), size
 
@@ -133,7 +138,8 @@ class FullStore(Server):
                 self.set_bytes += sum(accepted)
                 if number % (batches // 8 + 1) == 0:
                     self.key_counts.append(self.most_keys or self.sent - self.refused
-                                           - self.number(client, "stats", "evicted_keys"))
+                                           - self.number(client, "stats", "evicted_keys")
+                                           - self.number(client, "stats", "expired_keys"))
             self.seconds += time.monotonic() - began
             self.cpu_seconds += self.counters().since(used).cpu_seconds
             self.written_bytes += self.bytes_passed_to_write() - written

@@ -42,9 +42,20 @@ Claimable FindClaimable(const memtable::CollectionView& stream, const memtable::
                         const ClaimRule& rule, const ClaimLimits& limits,
                         const std::function<bool(const memtable::StreamId&)>& exists) {
   std::vector<IdleEntry> heap;
+  // The search removes entries that are not idle only while they are deleted, so it needs few.
+  std::vector<IdleEntry> others;
+  const auto is_claimed_earlier = [](const IdleEntry& first, const IdleEntry& second) {
+    return IsClaimedLater(second, first);
+  };
   ForEachPendingEntry(stream, group, rule.now_ms, [&](const IdleEntry& entry) {
-    if (entry.idle_ms >= rule.least_idle_ms || limits.most_deleted > 0) heap.push_back(entry);
+    if (entry.idle_ms >= rule.least_idle_ms) return heap.push_back(entry);
+    others.push_back(entry);
+    std::ranges::push_heap(others, is_claimed_earlier);
+    if (others.size() <= limits.most_deleted) return;
+    std::ranges::pop_heap(others, is_claimed_earlier);
+    others.pop_back();
   });
+  heap.insert(heap.end(), others.begin(), others.end());
   std::ranges::make_heap(heap, IsClaimedLater);
   Claimable found;
   for (; !heap.empty() && (limits.count == 0 || found.idle.size() < limits.count);

@@ -10,6 +10,7 @@ import random
 ITEMS, ITEM_BYTES = 20, 1500
 COLLECTION_BYTES = ITEMS * ITEM_BYTES
 STRING_BYTES, SHORT_BYTES = 70_000, 3500
+STRING_SIZES = {b"string": STRING_BYTES, b"short": SHORT_BYTES, b"large": 1_100_000}
 
 # The command `read` is answered with `reply`, or with `absent` after an eviction.
 Value = collections.namedtuple("Value", "write read reply absent")
@@ -18,8 +19,8 @@ Value = collections.namedtuple("Value", "write read reply absent")
 def value_of(key):
     """The key begins with its type and a colon, and decides the value."""
     kind, rng = key.split(b":")[0], random.Random(key)
-    if kind in (b"string", b"short"):
-        string = rng.randbytes(STRING_BYTES if kind == b"string" else SHORT_BYTES)
+    if kind in STRING_SIZES:
+        string = rng.randbytes(STRING_SIZES[kind])
         return Value((b"SET", key, string), (b"GET", key), string, None)
     items = [rng.randbytes(ITEM_BYTES) for _ in range(ITEMS)]
     if kind == b"json":

@@ -22,7 +22,7 @@ KEYS_OF_KIND = 5
 BATCH_BYTES = KEYS_OF_KIND * (STRING_BYTES + (len(KINDS) - 1) * COLLECTION_BYTES)
 SHORT_KEYS = BATCH_BYTES // SHORT_BYTES
 LEAST_LIMIT = 24 * MB
-# Steps need a tier with few large keys, so the limit is a multiple of the other data.
+# The model's keys may have to stay, so the limit is a multiple of their size.
 LIMIT_BY_OTHER_DATA = 10
 MOST_WRITTEN_LIMITS = 4
 MOST_FILES_BY_LIMIT = 1.25  # This is the bound of the smallest limits.
@@ -47,6 +47,8 @@ def _spill(life):
 def _write_batch(life, keys, is_short):
     kinds, count = ((b"short",), SHORT_KEYS) if is_short else (KINDS, KEYS_OF_KIND)
     new = [b"%s:%d" % (kind, len(keys) + number) for number in range(count) for kind in kinds]
+    if not is_short and len(keys) % 3 == 0:
+        new.append(b"large:%d" % len(keys))
     _ask(life, [command for key in new
                 for command in (value_of(key).write, (b"EXPIRE", key, b"86400"))])
     _spill(life)

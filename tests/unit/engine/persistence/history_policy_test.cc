@@ -84,7 +84,7 @@ TEST(HistoryPolicyTest, ItIsGoneBeforeAnyLimitIsReached) {
     const DiskUsage usage{.total = used, .tier = used, .free = kWholeVolume - used};
     const DiskLedger cache({.drops = true, .usage = usage});
     EXPECT_TRUE(used < cache.volume_limit() || HistoryAllowance(usage, 0, false) == 0) << used;
-    EXPECT_TRUE(cache.ShareToDrop(used) == 0 || HistoryAllowance(usage, 0, true) == 0) << used;
+    EXPECT_TRUE(used <= cache.LeastLiveBytes() || HistoryAllowance(usage, 0, true) == 0) << used;
   }
 }
 

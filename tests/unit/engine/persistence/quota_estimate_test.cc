@@ -142,16 +142,17 @@ TEST_F(QuotaEstimateTest, WrittenProbesAreRareAndFindALargeQuotaThatWasRaised) {
 }
 
 TEST_F(QuotaEstimateTest, ACacheDeletesNoKeysForAQuotaThatOnlyOneProbeHasSeen) {
-  const auto share_to_drop = [this] {
-    return DiskLedger({.drops = true, .usage = Measured()}).ShareToDrop(usage_.tier);
+  const auto deletes_keys = [this] {
+    const DiskLedger ledger({.drops = true, .usage = Measured()});
+    return ledger.drops() && ledger.StepDue(/*may_drop=*/true);
   };
   usage_.tier = usage_.total;
   quota_bytes_ = 110 * kMb;
   ASSERT_TRUE(ProbeAt(0));
   EXPECT_EQ(Measured().quota, quota_bytes_);
-  EXPECT_EQ(share_to_drop(), 0);
+  EXPECT_FALSE(deletes_keys());
   ASSERT_TRUE(ProbeAt(1));
-  EXPECT_GT(share_to_drop(), 0);
+  EXPECT_TRUE(deletes_keys());
 }
 
 TEST_F(QuotaEstimateTest, AVolumeThatCannotBeProbedAheadKeepsRoomForASnapshot) {

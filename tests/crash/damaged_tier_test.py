@@ -25,7 +25,7 @@ FLAGS = ["--enable-debug-command", "yes", "--warmup", "no", "--save", "",
          "--max-replay-time", 600000, "--history-keep", 0]
 KEYS = 1500
 DAMAGED = "IOERR the key is damaged"
-FAMILIES = {"rows": b"holdfast.rows", "pieces": b"holdfast.pieces", "chunks": b"chunks",
+FAMILIES = {"rows": b"holdfast.rows", "pieces": b"holdfast.pieces",
             "expiries": b"expiries", "references": b"references"}
 
 
@@ -83,7 +83,7 @@ class Store:
         self.must("ZADD", name[b"zset"], *(word for pair in enumerate(items) for word in pair))
         for kind in (b"string", b"bits"):
             self.must("SET", name[kind], text, "EX", 90000)
-        self.must("SET", name[b"huge"], text * 4)  # It is too long for a piece table.
+        self.must("SET", name[b"huge"], text * 4)  # It is a large string.
         for command in (["LRANGE", name[b"list"], 0, -1], ["HVALS", name[b"hash"]],
                         ["ZRANGE", name[b"zset"], 0, -1], ["GET", name[b"string"]],
                         ["GET", name[b"huge"]]):
@@ -179,7 +179,7 @@ def case_snapshot_keeps_the_last_copy(binary, folder):
             store.must("DEBUG", "SPILL")
             store.must("DAMAGE", "SCRUB")
             eventually("the spill log is flushed", lambda: not store.figure("cold_spill_log_rows"))
-            for family in ("rows", "pieces", "chunks"):
+            for family in ("rows", "pieces"):
                 for path in store.tables(family, checkpoint=False):
                     damage(path, 0.1)
             save(store.client)

@@ -26,7 +26,7 @@ from table_blocks import blocks_of
 
 MEGABYTE = 1 << 20
 MOST_LOST_KEYS = 4  # A repair drops a whole block, which may have parts of several strings.
-# A string is separate from 4 KiB to 1 MiB, and each of its chunks has 64 KiB.
+# A string is separate from 4 KiB on, and each of its chunks has 64 KiB.
 EDGE_SIZES = (4095, 4096, 65_536, 65_537, 200_000, MEGABYTE)
 
 

@@ -64,7 +64,7 @@ uint64_t PaceWithin(uint64_t left, uint64_t band) {
 
 }  // namespace
 
-// The files may take a quarter more than the data that must stay, if that needs more room.
+// The files may take about a quarter more than the data that must stay, if that needs more room.
 DiskLedger::DiskLedger(const Inputs& inputs)
     : in_(WithEffectivePolicy(inputs)),
       volume_limit_(LimitOfVolume(in_.usage)),
@@ -74,9 +74,7 @@ DiskLedger::DiskLedger(const Inputs& inputs)
       limit_(IsTight() ? std::min(own_limit_, volume_limit_) : own_limit_),
       full_bytes_(std::max(PercentOf(limit_, kFullPercent), StayingBytes())),
       spare_bytes_(ExcessOver(
-          std::min(std::max(limit_ + MarginOfLimit(limit_), PercentOf(StayingBytes(), 124)),
-                   IsTight() ? volume_limit_ : UINT64_MAX),
-          full_bytes_)) {
+          std::max(limit_ + MarginOfLimit(limit_), PercentOf(StayingBytes(), 124)), full_bytes_)) {
   HF_CHECK(limit_ > 0);
   HF_CHECK(in_.usage.unmerged <= in_.usage.tier);
   if (!in_.has_tier) in_.can_reclaim = in_.can_reclaim && RewriteDue();
@@ -114,14 +112,20 @@ bool DiskLedger::HasManyUnmerged() const {
   return in_.usage.unmerged >= std::max(ExcessOver(limit_, StayingBytes()) / 3, Scale() / 50);
 }
 
+// On a nearly full volume, only jobs can use the whole spare space, because they get the reserve.
+uint64_t DiskLedger::WithSpareOnVolume(uint64_t sixteenths) const {
+  return std::min(WithSpare(sixteenths), IsTight() ? volume_limit_ : UINT64_MAX);
+}
+
 // Changed data is briefly on disk twice, in a table and in a file of the spill log. That file can
-// be as large as two tables, and the rest of the spare space takes only one.
+// be as large as two tables, and the rest of the spare space takes only one. The band is at most
+// half of what a snapshot can gain, or the writers would be slowed although nothing is to be freed.
 DiskLedger::Room DiskLedger::RoomForFiles(uint64_t other_bytes) const {
+  const uint64_t end = WithSpareOnVolume(kFilesSixteenths);
   const uint64_t spilled_later =
       std::min(ExcessOver(in_.usage.pending, TableBytes()), TableBytes());
-  return {.left = ExcessOver(WithSpare(kFilesSixteenths),
-                             in_.usage.Committed() + spilled_later + other_bytes),
-          .band = spare_bytes_ / 16 * 3};
+  return {.left = ExcessOver(end, in_.usage.Committed() + spilled_later + other_bytes),
+          .band = std::min(spare_bytes_ / 16 * 3, ExcessOver(end, TierAndKept()) / 2) + 1};
 }
 
 DiskLedger::WriteGrant DiskLedger::ForWriters() const {
@@ -151,8 +155,9 @@ DiskLedger::WriteGrant DiskLedger::ForWriters() const {
   const Room files = RoomForFiles(in_.claimed + usage.released);
   Room tier;
   if (Evicts() || StepDue(/*may_drop=*/false)) {
-    tier = {.left = ExcessOver(WithSpare(kTierSixteenths), Evicts() ? usage.tier : TierAndKept()),
-            .band = spare_bytes_ / 16 * 5};
+    const uint64_t end = WithSpareOnVolume(kTierSixteenths);
+    tier = {.left = ExcessOver(end, Evicts() ? usage.tier : TierAndKept()),
+            .band = std::min(spare_bytes_ / 16 * 5, ExcessOver(end, StayingBytes()) / 2)};
   }
   const uint64_t ranges =
       RangeBytes() + std::min(ExcessOver(FullTierBytes(), usage.tier), 3 * RangeBytes());
@@ -207,11 +212,11 @@ uint64_t DiskLedger::ForDeletions() const {
                                   ? std::min(Floors().Needed() / 8, ForDeletionsOnVolume())
                                   : DiskUsage::kUnlimited;
   if (!in_.has_tier || !in_.can_reclaim) return of_reserve;
-  const uint64_t room =
-      std::min(ExcessOver(std::max(WithSpare(kFilesSixteenths), PercentOf(StayingBytes(), 112)),
-                          in_.usage.Committed()),
-               ExcessOver(std::max(WithSpare(kTierSixteenths + 2), PercentOf(StayingBytes(), 106)),
-                          TierAndKept()));
+  const uint64_t room = std::min(
+      ExcessOver(std::max(WithSpareOnVolume(kFilesSixteenths), PercentOf(StayingBytes(), 112)),
+                 in_.usage.Committed()),
+      ExcessOver(std::max(WithSpareOnVolume(kTierSixteenths + 2), PercentOf(StayingBytes(), 106)),
+                 TierAndKept()));
   return std::min(of_reserve, std::max(room / 8, kLeastDeletionBytes));
 }
 

@@ -167,6 +167,7 @@ class DiskLedger {
   uint64_t WithSpare(uint64_t sixteenths) const {
     return full_bytes_ + spare_bytes_ / 16 * sixteenths;
   }
+  uint64_t WithSpareOnVolume(uint64_t sixteenths) const;
   uint64_t VolumeBesideFloors() const;
   bool HasManyUnmerged() const;
   bool IsFarBelowLimit() const;

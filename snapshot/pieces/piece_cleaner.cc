@@ -202,6 +202,7 @@ bool PieceCleaner::HasTablesBefore(uint64_t clock) {
 // The background work may have rewritten some of the tables since they were chosen.
 Result<uint64_t> PieceCleaner::CleanBetween(uint64_t first, uint64_t last, Effort effort) {
   HF_CHECK(first <= last);
+  HF_CHECK(effort == Effort::kSteady || effort == Effort::kRoom);
   const MutexLock lock(mutex_);
   if (family_.cancelled()) return MakeError(ErrorCode::kUnavailable, "the cold tier is closing");
   const auto all = tables_.All();

@@ -30,6 +30,7 @@ std::optional<EvictionStep::Key> KeyOfNamer(const RowStore& rows, const std::str
 using BytesByValue = std::map<uint64_t, uint64_t>;
 
 uint64_t PartOfTable(const PieceTable& table, double share) {
+  HF_CHECK(share > 0 && share <= 1);
   return static_cast<uint64_t>(share * static_cast<double>(table.bytes()));
 }
 
@@ -51,6 +52,7 @@ std::vector<uint64_t> FindKeys(TierDatabase& database, const BytesByValue& bytes
       tables.dead_bytes += bytes;
     }
     for (const auto& [place, header] : namers) {
+      HF_CHECK(header.value_id == value_id);
       std::optional<EvictionStep::Key> key = KeyOfNamer(rows, place);
       if (!key) continue;
       key->expiry_ms = header.expiry_ms;
@@ -67,10 +69,12 @@ std::vector<uint64_t> FindKeys(TierDatabase& database, const BytesByValue& bytes
 std::vector<StoredValueList::Value> ValuesWithIds(TierDatabase& database,
                                                   std::span<const uint64_t> ids) {
   constexpr size_t kValuesAtOnce = 32;
+  HF_CHECK(std::ranges::is_sorted(ids));
   StoredValueList list(database);
   std::vector<StoredValueList::Value> values;
   for (auto next = ids.begin(); next != ids.end();) {
     const uint64_t end_id = list.Append(*next, kValuesAtOnce, values);
+    HF_CHECK(end_id == 0 || end_id > *next);
     next = end_id == 0 ? ids.end() : std::lower_bound(next, ids.end(), end_id);
   }
   std::erase_if(values, [ids](const StoredValueList::Value& value) {

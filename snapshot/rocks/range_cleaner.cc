@@ -185,6 +185,7 @@ Result<RangeCleaner::Request> RangeCleaner::BeginRequest(size_t family, const Ho
 
 // Returns false when the request is complete.
 Result<bool> RangeCleaner::Continue(Request& request, const Hooks& hooks) {
+  HF_CHECK(request.walk.end.has_value());
   if (HF_TRY(MergeNext(request.walk, hooks))) return true;
   database_.full_compaction->NoteMerged(request.walk.family, request.dead_bytes);
   return false;

@@ -120,7 +120,7 @@ uint64_t DiskLedger::WithSpareOnVolume(uint64_t sixteenths) const {
 // Changed data is briefly on disk twice, in a table and in a file of the spill log. That file can
 // be as large as two tables, and the rest of the spare space takes only one. The band is at most
 // half of what a snapshot can gain, or the writers would be slowed although nothing is to be freed.
-DiskLedger::Room DiskLedger::RoomForFiles(uint64_t other_bytes) const {
+DiskLedger::Headroom DiskLedger::RoomForFiles(uint64_t other_bytes) const {
   const uint64_t end = WithSpareOnVolume(kFilesSixteenths);
   const uint64_t spilled_later =
       std::min(ExcessOver(in_.usage.pending, TableBytes()), TableBytes());
@@ -152,8 +152,8 @@ DiskLedger::WriteGrant DiskLedger::ForWriters() const {
 
   // They are slowed as the files, the tier or its level 0 grow. A step frees nothing until it has
   // drained that level, so its room falls from six ranges to two as the tier gets full.
-  const Room files = RoomForFiles(in_.claimed + usage.released);
-  Room tier;
+  const Headroom files = RoomForFiles(in_.claimed + usage.released);
+  Headroom tier;
   if (Evicts() || StepDue(/*may_drop=*/false)) {
     const uint64_t end = WithSpareOnVolume(kTierSixteenths);
     tier = {.left = ExcessOver(end, Evicts() ? usage.tier : TierAndKept()),
@@ -161,7 +161,7 @@ DiskLedger::WriteGrant DiskLedger::ForWriters() const {
   }
   const uint64_t ranges =
       RangeBytes() + std::min(ExcessOver(FullTierBytes(), usage.tier), 3 * RangeBytes());
-  Room level_zero;
+  Headroom level_zero;
   if (!IsFarBelowLimit())
     level_zero = {ExcessOver(RangeBytes() + 3 * ranges / 2, usage.newest), ranges};
   if (files.left >= files.band && tier.left >= tier.band && level_zero.left >= level_zero.band) {
@@ -290,7 +290,7 @@ bool DiskLedger::StepDue(bool may_drop) const {
 
 bool DiskLedger::SnapshotDue(bool is_cleaning) const {
   const DiskUsage& usage = in_.usage;
-  const Room files = RoomForFiles();
+  const Headroom files = RoomForFiles();
   if (IsFarBelowLimit() && files.left >= files.band) return false;
   // Only a snapshot shows whether the data in memory still fits.
   if (!in_.drops && !IsOverfull() && DataBytes() > limit_) return true;

@@ -144,7 +144,7 @@ class DiskLedger {
   static constexpr uint64_t kLeastLivePercent = 75;
 
   // Writers are slowed once less than `band` is left of some room.
-  struct Room {
+  struct Headroom {
     uint64_t left = DiskUsage::kUnlimited;
     uint64_t band = 0;
   };
@@ -171,7 +171,7 @@ class DiskLedger {
   uint64_t VolumeBesideFloors() const;
   bool HasManyUnmerged() const;
   bool IsFarBelowLimit() const;
-  Room RoomForFiles(uint64_t other_bytes = 0) const;
+  Headroom RoomForFiles(uint64_t other_bytes = 0) const;
 
   Inputs in_;
   uint64_t volume_limit_;

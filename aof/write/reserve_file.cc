@@ -20,7 +20,6 @@ namespace {
 
 constexpr uint64_t kReserveBlockBytes = 4096;
 constexpr uint64_t kStatBlockBytes = 512;
-constexpr uint64_t kMostWrittenBytes = uint64_t{16} << 20;
 constexpr int64_t kLongestWaitForRoomNs = 2'000'000'000;
 
 }  // namespace
@@ -56,12 +55,12 @@ void ReserveFile::Close() {
   bytes_.store(0);
 }
 
-void ReserveFile::Resize(uint64_t bytes) {
+bool ReserveFile::Resize(uint64_t bytes, uint64_t most_written_bytes) {
   const MutexLock lock(mutex_);
-  if (!is_open()) return;
+  if (!is_open()) return false;
   bytes -= bytes % kReserveBlockBytes;
   if (bytes < bytes_.load()) Shrink(bytes);
-  if (bytes > bytes_.load()) Grow(bytes);
+  return bytes > bytes_.load() && Grow(bytes, most_written_bytes);
 }
 
 void ReserveFile::Release(uint64_t bytes) {
@@ -110,18 +109,21 @@ void ReserveFile::Shrink(uint64_t bytes) {
   }
 }
 
-void ReserveFile::Grow(uint64_t bytes) {
+bool ReserveFile::Grow(uint64_t bytes, uint64_t most_written_bytes) {
   HF_CHECK(is_open() && bytes > bytes_.load());
   KeepStandardDescriptors();
   const int descriptor =
       ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, S_IRUSR | S_IWUSR);
-  if (descriptor < 0) return;
+  if (descriptor < 0) return errno == EDQUOT;
   // The size is read again, because an operator may have deleted the file.
   const off_t size = ::lseek(descriptor, 0, SEEK_END);
+  ClaimOutcome outcome;
   if (size >= 0 && std::cmp_less(size, bytes))
-    ClaimSpace(descriptor, static_cast<uint64_t>(size), bytes, kMostWrittenBytes);
+    outcome = ClaimSpace(descriptor, static_cast<uint64_t>(size), bytes, most_written_bytes);
+  if (outcome.was_written) is_written_.store(true);
   bytes_.store(static_cast<uint64_t>(std::max<off_t>(::lseek(descriptor, 0, SEEK_END), 0)));
   ::close(descriptor);
+  return outcome.met_quota;
 }
 
 }  // namespace holdfast::aof

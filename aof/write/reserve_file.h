@@ -33,9 +33,10 @@ class ReserveFile {
 
   bool is_open() const { return open_.load(); }
   uint64_t bytes() const { return bytes_.load(); }
-  // A size of 0 removes the file. Where space can only be claimed by writing, one call adds only
-  // some megabytes.
-  void Resize(uint64_t bytes) HF_EXCLUDES(mutex_);
+  // The volume cannot preallocate, so the file has to be written to grow.
+  bool is_written() const { return is_written_.load(); }
+  // A size of 0 removes the file. Returns true if a quota has stopped its growth.
+  bool Resize(uint64_t bytes, uint64_t most_written_bytes = uint64_t{16} << 20) HF_EXCLUDES(mutex_);
   // Gives so many bytes back to the file system, or all that it has.
   void Release(uint64_t bytes) HF_EXCLUDES(mutex_);
 
@@ -50,7 +51,7 @@ class ReserveFile {
 
  private:
   void Shrink(uint64_t bytes) HF_REQUIRES(mutex_);
-  void Grow(uint64_t bytes) HF_REQUIRES(mutex_);
+  bool Grow(uint64_t bytes, uint64_t most_written_bytes) HF_REQUIRES(mutex_);
 
   std::atomic<uint64_t> expected_bytes_{0};
   // A write of so many bytes has lacked room since this time. The time is 0 if none does. A race
@@ -59,9 +60,10 @@ class ReserveFile {
   std::atomic<int64_t> lacks_room_since_ns_{0};
   Mutex mutex_;
   std::string path_ HF_GUARDED_BY(mutex_);
-  // These two are written under the mutex and read without it.
+  // These three are written under the mutex and read without it.
   std::atomic<bool> open_{false};
   std::atomic<uint64_t> bytes_{0};
+  std::atomic<bool> is_written_{false};
 };
 
 }  // namespace holdfast::aof

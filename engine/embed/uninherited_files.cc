@@ -155,14 +155,10 @@ UninheritedFiles::~UninheritedFiles() { FilesOfStores::OfProcess().Remove(this);
 
 bool UninheritedFiles::Contains(std::string_view path) const {
   constexpr std::string_view kDeleted = " (deleted)";
-  const bool is_deleted = path.ends_with(kDeleted);
-  if (is_deleted) path.remove_suffix(kDeleted.size());
+  if (path.ends_with(kDeleted)) path.remove_suffix(kDeleted.size());
   // With `appenddirname .` or `..`, the log has no folder of its own.
-  if (path.starts_with(log_directory_) && !directory_.starts_with(log_directory_)) {
-    const std::string_view name = path.substr(log_directory_.size());
-    // The probe of a quota has no name, and Linux shows such a file as # and its inode number.
-    return (is_deleted && name.starts_with('#')) || MatchesAnyFilePattern(kLogFilePatterns, name);
-  }
+  if (path.starts_with(log_directory_) && !directory_.starts_with(log_directory_))
+    return MatchesAnyFilePattern(kLogFilePatterns, path.substr(log_directory_.size()));
   if (!path.starts_with(directory_)) return false;
   const std::string_view name = path.substr(directory_.size());
   return name.starts_with(partial_dump_prefix_) || MatchesAnyFilePattern(kDataFilePatterns, name);

@@ -100,8 +100,8 @@ def case_a_cache_deletes_keys_by_itself(binary, folder):
         expect_cache_stays_within_quota(store)
         store.server.kill()
         store.server.start()
+        store.write(24)
         store.await_warning()
-        store.write(8)
         store.expect_values(may_be_evicted=True)
 
 
@@ -117,9 +117,15 @@ def case_a_volume_whose_fallocate_claims_nothing(binary, folder):
         expect("the reserve holds space", reserve.st_blocks * 512 >= MEGABYTE)
 
 
-def case_a_snapshot_that_is_much_larger_than_the_small_reserve(binary, folder):
+def case_a_snapshot_of_much_changed_data(binary, folder):
     with store_under_quota(binary, folder, [*CACHE, "--maxmemory", "100mb"], 256) as store:
         store.write(320)
+        store.expect_values(may_be_evicted=True)
+
+
+def case_a_cache_whose_data_is_all_in_memory_at_the_quota(binary, folder):
+    with store_under_quota(binary, folder, [*CACHE, "--maxmemory", "1gb"], 128) as store:
+        store.write(192)
         store.expect_values(may_be_evicted=True)
 
 

@@ -42,7 +42,7 @@ uint64_t MaxDiskOf(const DiskLedger::Inputs& inputs) {
 }
 
 DiskLedger::Inputs WithEffectivePolicy(DiskLedger::Inputs inputs) {
-  if ((inputs.is_syncing || inputs.usage.doubts_quota) && inputs.usage.IsTight() &&
+  if (inputs.is_syncing && inputs.usage.IsTight() &&
       LimitOfVolume(inputs.usage) < MaxDiskOf(inputs))
     inputs.drops = false;
   // The deletions that would make room for the replica of a cache come behind the waiting write.
@@ -279,7 +279,7 @@ uint64_t DiskLedger::ForOtherFiles() const {
 }
 
 uint64_t DiskLedger::ExpectedFreeBytes() const {
-  if (!IsTight() || !in_.can_reclaim) return 0;
+  if (in_.usage.free == DiskUsage::kUnlimited || !in_.can_reclaim) return 0;
   return ExcessOver(TierCapacity(volume_limit_),
                     in_.usage.tier - (HasManyUnmerged() ? in_.usage.unmerged : 0));
 }

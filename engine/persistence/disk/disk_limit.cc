@@ -101,7 +101,7 @@ bool DiskLimit::HasFailures() const { return TierWritesFail() || !reclaim_->work
 bool DiskLimit::HasLastingFailure() const {
   constexpr std::chrono::seconds kLongestLackOfRoom{2};
   if (!TierWritesFail()) return false;
-  return !meter_->usage().IsTight() || reclaim_->DiskHasOtherErrors() ||
+  return reclaim_->DiskHasOtherErrors() ||
          (failing_since_ && Steady::now() - *failing_since_ >= kLongestLackOfRoom);
 }
 

@@ -18,8 +18,6 @@
 #include "engine/persistence/disk/disk_ledger.h"
 #include "engine/persistence/disk/lack_of_space.h"
 #include "engine/persistence/save/save_scheduler.h"
-#include "engine/support/group_memory_limit.h"
-#include "engine/support/machine_memory.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
@@ -173,36 +171,58 @@ void DiskMeter::MeasureVolume(DiskUsage& usage) const {
   const std::optional<aof::VolumeFacts> volume = aof::VolumeOf(directory_.LogDirectory());
   if (!volume) return;
   usage.free = std::min(volume->free_bytes, DiskUsage::kUnlimited);
-  usage.quota = 0;
-  usage.doubts_quota = false;
   usage.reserve = directory_.reserve().bytes();
+  usage.writes_reserve = directory_.reserve().is_written();
+  usage.lacks_tier = !directory_.has_tier();
   usage.lacks_inodes = volume->lacks_inodes;
   const std::optional<aof::VolumeFacts> tier = aof::VolumeOf(directory_.TierDirectory());
   if (tier && tier->device != volume->device) {
     usage.free_for_tier = std::min(tier->free_bytes, DiskUsage::kUnlimited);
     usage.copied = usage.tier + usage.pending;
   }
-  quota_.Apply(usage);
+  const uint64_t quota = quota_bytes_.load();
+  const uint64_t left = ExcessOver(quota, usage.Occupied());
+  usage.quota = left <= usage.free ? quota : 0;
+  if (usage.quota != 0) usage.free = left;
 }
 
-void DiskMeter::ProbeQuota(DiskUsage& usage) {
-  constexpr uint64_t kPartOfMemory = 32;
+void DiskMeter::KeepReserve(DiskUsage& usage) {
   MeasureVolume(usage);  // The size of the history is known only now.
-  const QuotaEstimate::Situation situation{
-      .max_disk = static_cast<uint64_t>(core_.config().Integer("max-disk")),
-      .writes_fail = WritesOrPreallocationsLackSpace(core_, directory_, scheduler_),
-      .lacks_volume = DiskLedger({.usage = usage}).LacksVolume(),
-      .has_job = has_work(),
-      .now = std::chrono::steady_clock::now()};
-  std::optional<aof::ProbeLimits> probe = quota_.NextProbe(usage, situation);
-  if (!probe) return;
-  probe->memory_bytes = std::min(MachineMemoryBytes(), GroupMemoryLimit()) / kPartOfMemory;
-  // A write that finds no room because of the probe should wait. DiskLimit::Follow ends that.
-  if (!situation.writes_fail && !situation.lacks_volume && directory_.has_tier()) {
-    directory_.reserve().ExpectRoomFor(probe->bytes);
-    core_.write_verdict().Set(WriteVerdict::kExpectsRoom, true);
-  }
-  quota_.NoteProbe(usage, aof::ProbeSpace(directory_.LogDirectory(), *probe));
+  RenewQuota(usage);
+  const uint64_t target = ReservePlan{usage}.ReserveTarget();
+  if (target == usage.reserve) return;
+  const bool met_quota = directory_.reserve().Resize(target);
+  usage.reserve = directory_.reserve().bytes();
+  if (met_quota) quota_bytes_.store(std::max<uint64_t>(usage.Occupied(), 1));
+  MeasureVolume(usage);
+}
+
+// The reserve grows beyond its size for a moment. That shows whether a quota has made a write fail,
+// or whether the known one has changed. Other writes may fail meanwhile, so this is rare while the
+// store has room, and takes only a small part of the time.
+void DiskMeter::RenewQuota(DiskUsage& usage) {
+  using Steady = std::chrono::steady_clock;
+  const bool writes_fail = WritesOrPreallocationsLackSpace(core_, directory_, scheduler_);
+  const bool is_full = DiskLedger({.usage = usage}).LacksVolume();
+  const Steady::time_point now = Steady::now();
+  if ((usage.quota == 0 ? !writes_fail || is_full : has_work()) ||
+      now < quota_pause_from_ + std::chrono::seconds(writes_fail || is_full ? 1 : 600))
+    return;
+  const std::optional<aof::VolumeFacts> volume = aof::VolumeOf(directory_.LogDirectory());
+  if (!volume || usage.free == DiskUsage::kUnlimited) return;
+  // A failed job has removed its files, so the growth has to be larger than any job.
+  constexpr uint64_t kMarginBytes = uint64_t{128} << 20;
+  const uint64_t growth =
+      (usage.quota != 0 ? usage.free : 0) + ReservePlan{usage}.Needed() + kMarginBytes;
+  aof::ReserveFile& reserve = directory_.reserve();
+  const uint64_t held = usage.reserve;
+  const bool met_quota =
+      reserve.Resize(held + std::min(growth, volume->free_bytes / 2), kMarginBytes);
+  usage.reserve = reserve.bytes();
+  if (met_quota || usage.Occupied() > usage.quota)
+    quota_bytes_.store(met_quota ? std::max<uint64_t>(usage.Occupied(), 1) : 0);
+  reserve.Resize(held);
+  quota_pause_from_ = now + 16 * (Steady::now() - now);
   MeasureVolume(usage);
 }
 
@@ -232,14 +252,7 @@ void DiskMeter::Measure() {
   usage.saving = saves_.load() > 0;
   usage.cleaning = cleanings_.load() > 0;
   usage.is_flushed = usage.saving && !core_.loading() && IsFlushed(core_, directory_);
-  if (!core_.loading() && directory_.reserve().is_open()) {
-    ProbeQuota(usage);
-    const uint64_t target = ReservePlan{usage}.ReserveTarget();
-    if (target != directory_.reserve().bytes()) {
-      directory_.reserve().Resize(target);
-      MeasureVolume(usage);
-    }
-  }
+  if (!core_.loading() && directory_.reserve().is_open()) KeepReserve(usage);
   if (directory_.has_tier())
     directory_.tier()->BoundLandings(DiskLedger({.usage = usage}).ForLanding());
   const MutexLock lock(mutex_);
@@ -258,8 +271,9 @@ bool DiskMeter::FreeSpaceHasChanged() const {
   MeasureVolume(now);
   if (now.lacks_inodes != before.lacks_inodes) return true;
   const auto [less, more] = std::minmax(before.free, now.free);
-  if (now.IsTight() || before.IsTight()) return more - less > more / kNoticedPart;
-  return ExcessOver(before.free, now.free) > QuotaEstimate::NoticedGrowth(before);
+  const uint64_t of_reserve =
+      std::max(ReservePlan{before}.Needed() / kNoticedPart, uint64_t{4} << 20);
+  return more - less > std::min(more / kNoticedPart, of_reserve);
 }
 
 void DiskMeter::BeginWork(Work work) {

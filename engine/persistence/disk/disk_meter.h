@@ -1,11 +1,13 @@
 // Measures the files of a store and the volume that they lie on, and keeps the reserve file at the
-// size that the ReservePlan asks for. A file that several directories share counts once.
+// size that the ReservePlan asks for. A file that several directories share counts once. If a
+// quota stops the reserve, the size that the store has then counts as that of its volume.
 //
 // The DiskLimit owns it. Any thread that holds no lock may call it. Nothing here fails: if the
 // files cannot be measured, their size is estimated from the previous measurement.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -13,7 +15,6 @@
 #include "engine/persistence/disk/disk_usage.h"
 #include "engine/persistence/disk/file_counter.h"
 #include "engine/persistence/disk/history_retention.h"
-#include "engine/persistence/disk/quota_estimate.h"
 #include "engine/persistence/disk/reserve_plan.h"
 #include "engine/support/mutex.h"
 
@@ -37,8 +38,8 @@ class DiskMeter {
   void Measure() HF_EXCLUDES(measuring_mutex_, mutex_);
   // Returns the last measurement. It may be called under any lock.
   DiskUsage usage() const HF_EXCLUDES(mutex_);
-  // Whether the free space alone has made the volume tight, or has changed much while it is, or
-  // suggests that the store has grown towards a quota. This is much cheaper than Measure.
+  // Whether the free space has changed by much, compared with itself or with the reserve. This is
+  // much cheaper than Measure.
   bool FreeSpaceHasChanged() const;
   // A store that has no log, no `save` rules and no checkpoint frees nothing by a snapshot.
   bool SnapshotsHelp(const DiskUsage& usage) const;
@@ -58,19 +59,21 @@ class DiskMeter {
       HF_REQUIRES(measuring_mutex_);
   DiskUsage EstimateFiles(uint64_t admitted) const HF_EXCLUDES(mutex_);
   void MeasureVolume(DiskUsage& usage) const;
-  void ProbeQuota(DiskUsage& usage) HF_REQUIRES(measuring_mutex_);
+  void KeepReserve(DiskUsage& usage) HF_REQUIRES(measuring_mutex_);
+  void RenewQuota(DiskUsage& usage) HF_REQUIRES(measuring_mutex_);
 
   Core& core_;
   const DataDirectory& directory_;
   const SaveScheduler& scheduler_;
   HistoryRetention history_;
-  QuotaEstimate quota_;
+  std::atomic<uint64_t> quota_bytes_{0};  // It is 0 while no quota is known.
   std::atomic<int> saves_{0};
   std::atomic<int> cleanings_{0};
 
   // The mutexes are locked in this order.
   Mutex measuring_mutex_;  // It keeps an older measurement from replacing a newer one.
   FileCounter files_ HF_GUARDED_BY(measuring_mutex_);
+  std::chrono::steady_clock::time_point quota_pause_from_ HF_GUARDED_BY(measuring_mutex_);
   mutable Mutex mutex_;
   DiskUsage usage_ HF_GUARDED_BY(mutex_);
 };

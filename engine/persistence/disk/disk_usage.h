@@ -40,15 +40,15 @@ struct DiskUsage {
   uint64_t admitted = 0;       // This was WriteVerdict::admitted_bytes before the measurement.
   uint64_t frames = 0;         // This was LogStats::frames. A node has applied so many entries.
 
-  uint64_t free = kUnlimited;  // This is the free space on the volume of the log.
-  uint64_t quota = 0;          // If it is not 0, `free` is what this quota leaves instead.
-  uint64_t reserve = 0;        // This is the size of the reserve file.
-  bool doubts_quota = false;   // A second probe has yet to confirm `quota`.
-  bool hides_quota = false;    // Only a failed write would show a quota.
-  bool lacks_inodes = false;   // No further file can be created there.
-  bool saving = false;         // A snapshot or a rewrite is running.
-  bool cleaning = false;       // Steps or a repair need the space of the reserve.
-  bool is_saved = false;       // Nothing has changed since the last snapshot or rewrite.
+  uint64_t free = kUnlimited;   // This is the free space on the volume of the log.
+  uint64_t quota = 0;           // If it is not 0, `free` is what this quota leaves instead.
+  uint64_t reserve = 0;         // This is the size of the reserve file.
+  bool writes_reserve = false;  // That file has to be written to grow.
+  bool lacks_tier = false;      // A rewrite of the log has to write all data.
+  bool lacks_inodes = false;    // No further file can be created there.
+  bool saving = false;          // A snapshot or a rewrite is running.
+  bool cleaning = false;        // Steps or a repair need the space of the reserve.
+  bool is_saved = false;        // Nothing has changed since the last snapshot or rewrite.
   // The store has no keys, or its tier has yet to drop a flushed database. This is measured only
   // for a save.
   bool is_flushed = false;

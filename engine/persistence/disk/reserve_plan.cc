@@ -23,15 +23,15 @@ uint64_t ReservePlan::ForDeletions() const {
   return std::min(kVolumeMegabyte + usage.tier / kPartOfTier, 16 * kVolumeMegabyte);
 }
 
-// Where a quota gives no warning, the reserve has to be written, so it does not follow the data
-// down.
-uint64_t ReservePlan::OnLargeVolume() const {
-  constexpr uint64_t kPartOfFiles = 32;
-  constexpr uint64_t kMostForQuota = 256 * kVolumeMegabyte;
-  if (usage.total < 4 * kLeastBytes) return 0;
-  const uint64_t for_quota =
-      usage.hides_quota ? std::min(std::max(Needed(), usage.reserve), kMostForQuota) : 0;
-  return std::max({usage.total / kPartOfFiles, kLeastBytes, for_quota});
+// A quota gives no warning, so the reserve is whole on any volume, and is ahead of the changes that
+// come before the next measurement. Only a tiny store on a large volume goes without. A snapshot
+// that copies all data has only a part of its room held, or the store would always take it twice.
+uint64_t ReservePlan::WholeReserve() const {
+  if (usage.total + usage.pending < 16 * kVolumeMegabyte && usage.free > 1024 * kVolumeMegabyte)
+    return 0;
+  const bool copies_all = usage.lacks_tier || usage.copied > 0;
+  const uint64_t left_out = copies_all ? ExcessOver(ForSnapshot(), 256 * kVolumeMegabyte) : 0;
+  return Needed() - left_out + std::min({usage.pending, usage.free / 64, 64 * kVolumeMegabyte});
 }
 
 uint64_t ReservePlan::Slack() const {
@@ -60,14 +60,17 @@ uint64_t ReservePlan::LeastReserve() const {
 }
 
 uint64_t ReservePlan::ReserveTarget() const {
-  const uint64_t wanted = usage.IsTight() ? Needed() : OnLargeVolume();
+  const uint64_t wanted = WholeReserve();
   const bool works = usage.saving || usage.cleaning;
   uint64_t left_free = Slack();
   if (works) left_free += ForSnapshot() + usage.pending / 4;
   if (usage.cleaning) left_free += ForCompaction() / 2;
-  // The file is not resized for every small change of the data.
+  // The file is not resized for every small change of the data. One that has to be written does not
+  // follow each snapshot down either.
   const uint64_t tolerance = wanted / 16;
-  if (usage.reserve >= wanted && usage.reserve <= wanted + 2 * tolerance && usage.free >= left_free)
+  const uint64_t most =
+      wanted + 2 * tolerance + (usage.writes_reserve ? std::min(usage.total, usage.free) : 0);
+  if (usage.reserve >= wanted && usage.reserve <= most && usage.free >= left_free)
     return usage.reserve;
   const uint64_t kept = std::min(works ? LeastReserve() : wanted, usage.reserve);
   return std::min(wanted + tolerance,

@@ -13,18 +13,12 @@
 namespace holdfast {
 
 struct ReservePlan {
-  // A store of at least four times this size holds this much on any volume, because another
-  // program can use up a quota without warning.
-  static constexpr uint64_t kLeastBytes = uint64_t{4} << 20;
-
   DiskUsage usage = {};
 
   uint64_t ForSnapshot() const { return usage.pending + usage.copied; }
   uint64_t ForCompaction() const;
   uint64_t ForDeletions() const;
   uint64_t Needed() const { return ForSnapshot() + ForCompaction() + ForDeletions(); }
-  // The store holds only this much while its volume is not tight.
-  uint64_t OnLargeVolume() const;
   // This much stays free while writes are accepted, for the log to grow and for evictions.
   uint64_t Slack() const;
 
@@ -33,6 +27,8 @@ struct ReservePlan {
   uint64_t ReserveTarget() const;
   // No such work takes the reserve below this size.
   uint64_t LeastReserve() const;
+  // The file has this size while the volume has room for it.
+  uint64_t WholeReserve() const;
 };
 
 }  // namespace holdfast

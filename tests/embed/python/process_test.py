@@ -168,8 +168,6 @@ class ProcessTest(Case):
             os.mkdir("usual/damaged")
             own = [open(name, "w") for name in %r]
             os.unlink(own[-1].name)
-            with contextlib.suppress(OSError):  # The store's probe of a quota has such a file.
-                os.open("renamed/logs", os.O_TMPFILE | os.O_WRONLY)
             if os.fork() == 0:
                 for name in os.listdir("/proc/self/fd"):
                     with contextlib.suppress(FileNotFoundError):

@@ -1,6 +1,7 @@
 #include "aof/write/reserve_file.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include <cstdint>
 #include <cstdlib>
@@ -27,6 +28,17 @@ class ReserveFileTest : public testing::Test {
   std::string directory_;
   ReserveFile reserve_;
 };
+
+TEST_F(ReserveFileTest, ItStaysWithinTheLimitOnTheSizeOfAFileWhichIsNoQuota) {
+  struct rlimit usual = {};
+  ASSERT_EQ(::getrlimit(RLIMIT_FSIZE, &usual), 0);
+  const struct rlimit lowered = {.rlim_cur = 2 * kHeldBytes, .rlim_max = usual.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &lowered), 0);
+  const bool met_quota = reserve_.Resize(4 * kHeldBytes);
+  ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &usual), 0);
+  EXPECT_FALSE(met_quota);
+  EXPECT_EQ(reserve_.bytes(), 2 * kHeldBytes);
+}
 
 TEST_F(ReserveFileTest, AWriteWaitsOnlyIfRoomIsExpectedForIt) {
   EXPECT_FALSE(reserve_.ShouldWait(0, kSecondNs));

@@ -20,14 +20,32 @@ ReservePlan PlanWith(uint64_t tier_mb, uint64_t pending_mb, uint64_t free_mb) {
   return plan;
 }
 
-TEST(ReservePlan, ASmallStoreOnALargeVolumeClaimsLittleOrNothing) {
-  const ReservePlan volume = PlanWith(10, 5, 20'000);
-  EXPECT_FALSE(volume.usage.IsTight());
-  EXPECT_EQ(volume.ReserveTarget(), 0u);
-  EXPECT_EQ(PlanWith(100, 50, 20'000).ReserveTarget(),
-            ReservePlan::kLeastBytes + ReservePlan::kLeastBytes / 16);
-  // A larger one claims a thirty-second of its size, and a sixteenth of that to grow into.
-  EXPECT_EQ(PlanWith(5120, 50, 20'000).ReserveTarget(), 170 * kPlanMb);
+TEST(ReservePlan, OnlyATinyStoreOnALargeVolumeHoldsNoReserve) {
+  EXPECT_EQ(PlanWith(10, 5, 20'000).ReserveTarget(), 0u);
+  for (const ReservePlan& plan :
+       {PlanWith(10, 5, 500), PlanWith(100, 50, 20'000), PlanWith(5120, 2000, 20'000)}) {
+    EXPECT_GE(plan.ReserveTarget(), plan.Needed());
+    EXPECT_LT(plan.ReserveTarget(), plan.Needed() + plan.Needed() / 8 + 70 * kPlanMb);
+  }
+}
+
+TEST(ReservePlan, AStoreWithoutATierDoesNotHoldASecondCopyOfLargeData) {
+  ReservePlan plan = PlanWith(0, 5000, 20'000);
+  plan.usage.lacks_tier = true;
+  EXPECT_LT(plan.ReserveTarget(), 400 * kPlanMb);
+  plan.usage.pending = 200 * kPlanMb;
+  EXPECT_GE(plan.ReserveTarget(), plan.Needed());
+}
+
+TEST(ReservePlan, AWrittenReserveKeepsItsSizeAfterASnapshotWhileTheVolumeHasRoom) {
+  ReservePlan plan = PlanWith(800, 200, 20'000);
+  const uint64_t before = plan.usage.reserve;
+  plan.usage.pending = 0;
+  EXPECT_LT(plan.ReserveTarget(), before / 2);
+  plan.usage.writes_reserve = true;
+  EXPECT_EQ(plan.ReserveTarget(), before);
+  plan.usage.free = 100 * kPlanMb;
+  EXPECT_LT(plan.ReserveTarget(), before / 2);
 }
 
 TEST(ReservePlan, WorkGetsWhatItNeedsButNotTheRoomForDeletions) {

@@ -169,7 +169,7 @@ std::string_view WhyModuleIsSkipped(const std::string& path) {
 eviction::DiskContents DiskContentsOf(const DiskLimit& limit) {
   const DiskLedger ledger = limit.Ledger();
   if (!ledger.drops()) return {};
-  const uint64_t limit_bytes = ledger.ExpectedLimit();
+  const uint64_t limit_bytes = ledger.LimitOrZero();
   return {.limit_bytes = limit_bytes,
           .room_bytes = ledger.TierCapacity(limit_bytes),
           .used_bytes = ledger.usage().tier};
@@ -567,11 +567,12 @@ void Store::FollowActivity() {
   const commands::Statistics::Totals totals = statistics().Sum();
   DiskGuard& disk = persistence_->disk_guard();
   const DiskLedger ledger = disk.limit().Ledger();
-  const IdleDetector::Activity activity{.commands = totals.commands,
-                                        .changes = totals.changes,
-                                        .memory_bytes = keyspace().budget().used(),
-                                        .disk_bytes = ledger.usage().total,
-                                        .disk_limit = ledger.limit()};
+  const IdleDetector::Activity activity{
+      .commands = totals.commands,
+      .changes = totals.changes,
+      .memory_bytes = keyspace().budget().used(),
+      .disk_bytes = ledger.usage().total,
+      .disk_limit = ledger.HasLimit() ? ledger.limit() : DiskUsage::kUnlimited};
   const bool has_work = core_.loading() || ledger.ExceedsAnyLimit() || disk.HasFailures();
   if (!core_.idle_detector().Update(activity, has_work)) return;
   disk.WakeThreads();

@@ -18,6 +18,7 @@ constexpr uint64_t kFilesSixteenths = 14;
 constexpr uint64_t kJobSixteenths = 13;
 
 uint64_t LimitOfVolume(const DiskUsage& usage) {
+  if (usage.free == DiskUsage::kUnlimited) return DiskUsage::kUnlimited;
   const ReservePlan floors{usage};
   const uint64_t kept_free =
       usage.copied + floors.ForCompaction() + floors.ForDeletions() + floors.Slack();
@@ -33,7 +34,7 @@ uint64_t MarginOfLimit(uint64_t limit) {
 // A cache is always at its limit. Beyond the limit of the volume, snapshots and steps would compete
 // with the log for the last free space, and writes would be refused.
 uint64_t LimitOfCacheWithin(uint64_t volume_limit) {
-  return volume_limit - MarginOfLimit(volume_limit);
+  return volume_limit - (volume_limit < DiskUsage::kUnlimited ? MarginOfLimit(volume_limit) : 0);
 }
 
 uint64_t MaxDiskOf(const DiskLedger::Inputs& inputs) {
@@ -42,9 +43,7 @@ uint64_t MaxDiskOf(const DiskLedger::Inputs& inputs) {
 }
 
 DiskLedger::Inputs WithEffectivePolicy(DiskLedger::Inputs inputs) {
-  if (inputs.is_syncing && inputs.usage.IsTight() &&
-      LimitOfVolume(inputs.usage) < MaxDiskOf(inputs))
-    inputs.drops = false;
+  if (inputs.is_syncing && LimitOfVolume(inputs.usage) < MaxDiskOf(inputs)) inputs.drops = false;
   // The deletions that would make room for the replica of a cache come behind the waiting write.
   if (inputs.follows_cache && inputs.max_disk != 0) {
     const uint64_t data = inputs.usage.tier + inputs.kept + inputs.usage.pending;
@@ -67,22 +66,17 @@ uint64_t PaceWithin(uint64_t left, uint64_t band) {
 // The files may take about a quarter more than the data that must stay, if that needs more room.
 DiskLedger::DiskLedger(const Inputs& inputs)
     : in_(WithEffectivePolicy(inputs)),
-      volume_limit_(LimitOfVolume(in_.usage)),
-      own_limit_(IsTight() && in_.drops && !in_.is_syncing
+      volume_limit_(in_.is_loading ? DiskUsage::kUnlimited : LimitOfVolume(in_.usage)),
+      own_limit_(in_.drops && !in_.is_syncing
                      ? std::min(MaxDiskOf(in_), LimitOfCacheWithin(volume_limit_))
                      : MaxDiskOf(in_)),
-      limit_(IsTight() ? std::min(own_limit_, volume_limit_) : own_limit_),
+      limit_(std::min(own_limit_, volume_limit_)),
       full_bytes_(std::max(PercentOf(limit_, kFullPercent), StayingBytes())),
       spare_bytes_(ExcessOver(
           std::max(limit_ + MarginOfLimit(limit_), PercentOf(StayingBytes(), 124)), full_bytes_)) {
   HF_CHECK(limit_ > 0);
   HF_CHECK(in_.usage.unmerged <= in_.usage.tier);
   if (!in_.has_tier) in_.can_reclaim = in_.can_reclaim && RewriteDue();
-}
-
-uint64_t DiskLedger::ExpectedLimit() const {
-  if (in_.usage.free == DiskUsage::kUnlimited) return in_.max_disk;
-  return std::min(MaxDiskOf(in_), in_.drops ? LimitOfCacheWithin(volume_limit_) : volume_limit_);
 }
 
 // Each range has a few small tables, so a tiny store has only half as many ranges.
@@ -94,14 +88,13 @@ uint64_t DiskLedger::RangeBytes() const {
 
 bool DiskLedger::IsFarBelowLimit() const {
   return in_.usage.total < PercentOf(own_limit_, kIdlePercent) &&
-         (!IsTight() || SettledBytes() < PercentOf(volume_limit_, kIdlePercent));
+         SettledBytes() < PercentOf(volume_limit_, kIdlePercent);
 }
 
 // Jobs may use half of their floor before writers have to wait. After FLUSHALL, nearly all tables
 // are obsolete. The checkpoint links them too, so the next snapshot has to fit beside them. Without
 // a tier, that sum would count the file of a running rewrite twice.
 bool DiskLedger::LacksVolume() const {
-  if (!IsTight()) return false;
   return SettledBytes() > volume_limit_ ||
          (in_.has_tier &&
           in_.usage.total + in_.usage.pending > volume_limit_ + Floors().ForCompaction() / 2);
@@ -114,7 +107,7 @@ bool DiskLedger::HasManyUnmerged() const {
 
 // On a nearly full volume, only jobs can use the whole spare space, because they get the reserve.
 uint64_t DiskLedger::WithSpareOnVolume(uint64_t sixteenths) const {
-  return std::min(WithSpare(sixteenths), IsTight() ? volume_limit_ : UINT64_MAX);
+  return std::min(WithSpare(sixteenths), volume_limit_);
 }
 
 // Changed data is briefly on disk twice, in a table and in a file of the spill log. That file can
@@ -182,7 +175,6 @@ DiskLedger::WriteGrant DiskLedger::ForWriters() const {
 }
 
 uint64_t DiskLedger::ForWritersOnVolume() const {
-  if (!IsTight()) return UINT64_MAX;
   if (LacksVolume()) return 0;
   const uint64_t for_jobs = volume_limit_ + Floors().ForCompaction() / 2;
   const uint64_t room = std::min(volume_limit_ - SettledBytes(),
@@ -203,14 +195,13 @@ uint64_t DiskLedger::ForDeletionsOnVolume() const {
                    ExcessOver(available, Floors().ForSnapshot()) / 32, kLeastDeletionBytes});
 }
 
-// Another program may take all free space before the next measurement. Deletions then run on the
-// reserve, so they may take only a part of that, however much is free now. The pages that they
-// change must also fit into what is left of it, or no snapshot could apply them. If the data that
-// must stay leaves no spare space, only deletions can make some, so they get room beyond it.
+// Another program may take the last free space before the next measurement. Deletions then run on
+// the reserve, so they may take only a part of that. The pages that they change must also fit into
+// what is left of it, or no snapshot could apply them. If the data that must stay leaves no spare
+// space, only deletions can make some, so they get room beyond it.
 uint64_t DiskLedger::ForDeletions() const {
-  const uint64_t of_reserve = in_.usage.IsTight()
-                                  ? std::min(Floors().Needed() / 8, ForDeletionsOnVolume())
-                                  : DiskUsage::kUnlimited;
+  const uint64_t certain = Floors().Needed() + ExcessOver(in_.usage.free, DiskUsage::kSuddenBytes);
+  const uint64_t of_reserve = std::min(certain / 8, ForDeletionsOnVolume());
   if (!in_.has_tier || !in_.can_reclaim) return of_reserve;
   const uint64_t room = std::min(
       ExcessOver(std::max(WithSpareOnVolume(kFilesSixteenths), PercentOf(StayingBytes(), 112)),
@@ -237,7 +228,6 @@ uint64_t DiskLedger::ForJob() const {
 
 uint64_t DiskLedger::ForJobBesideReserve() const {
   const DiskUsage& usage = in_.usage;
-  if (!IsTight()) return UINT64_MAX;
   return ExcessOver(volume_limit_, usage.total + usage.released + usage.pending + usage.compacting);
 }
 
@@ -251,8 +241,8 @@ uint64_t DiskLedger::ForEntries() const {
 // A busy cache is always at its limit, and makes room for the record as it does for new keys.
 uint64_t DiskLedger::ForUseRecord() const {
   const uint64_t most = limit_ / 16;
-  uint64_t room = ExcessOver(own_limit_, in_.usage.total);
-  if (IsTight()) room = std::min(room, ExcessOver(volume_limit_, SettledBytes()));
+  const uint64_t room =
+      std::min(ExcessOver(own_limit_, in_.usage.total), ExcessOver(volume_limit_, SettledBytes()));
   return std::clamp(room, in_.drops ? most / 2 : 0, most);
 }
 
@@ -319,11 +309,11 @@ bool DiskLedger::SnapshotPrecedesJobs() const {
 }
 
 bool DiskLedger::LacksVolumeForJob(uint64_t job_bytes) const {
-  return IsTight() && VolumeBesideFloors() / 2 < job_bytes;
+  return VolumeBesideFloors() / 2 < job_bytes;
 }
 
 bool DiskLedger::LacksVolumeForNextCompaction() const {
-  return IsTight() && SettledBytes() + Floors().ForCompaction() / 2 > volume_limit_;
+  return SettledBytes() + Floors().ForCompaction() / 2 > volume_limit_;
 }
 
 // A rewrite has to shrink the log by an eighth, and by more than the log may still grow. A log that
@@ -331,7 +321,7 @@ bool DiskLedger::LacksVolumeForNextCompaction() const {
 bool DiskLedger::RewriteDue() const {
   const DiskUsage& usage = in_.usage;
   const uint64_t obsolete = ExcessOver(usage.outside, usage.pending);
-  return IsTight() && !usage.is_saved && obsolete > usage.outside / 8 &&
+  return !usage.is_saved && obsolete > usage.outside / 8 &&
          obsolete > ExcessOver(volume_limit_, usage.outside + usage.pending);
 }
 

@@ -53,12 +53,13 @@ class DiskLedger {
   bool drops() const { return in_.drops; }
   bool can_reclaim() const { return in_.can_reclaim; }
 
-  // Without `max-disk`, a limit applies only while the volume is tight. It is very high otherwise.
-  bool HasLimit() const { return limit_ < DiskUsage::kUnlimited; }
-  bool IsTight() const { return in_.usage.IsTight() && !in_.is_loading; }
+  // A store without `max-disk` needs no control while its volume could hold it three times over.
+  bool HasLimit() const {
+    return in_.max_disk != 0 || limit_ < DiskUsage::kSuddenBytes + 3 * in_.usage.Committed();
+  }
+  // It is kUnlimited without `max-disk` if the size of the volume is not known.
   uint64_t limit() const { return limit_; }
-  // This is the limit that will apply once the volume is tight, or 0 if there will be none.
-  uint64_t ExpectedLimit() const;
+  uint64_t LimitOrZero() const { return limit_ < DiskUsage::kUnlimited ? limit_ : 0; }
   // The files, with what the next snapshot adds, may take so much of the volume. It is never 0.
   uint64_t volume_limit() const { return volume_limit_; }
   // Returns what a limit leaves for the live tier.
@@ -79,7 +80,7 @@ class DiskLedger {
   uint64_t ForWritersOnVolume() const;
   // Deletions may have so many bytes before the next measurement.
   uint64_t ForDeletions() const;
-  // On a tight volume, they also have to fit into this amount, beside what the writers get.
+  // On the volume, they also have to fit into this amount, beside what the writers get.
   uint64_t ForDeletionsOnVolume() const;
   // One job of a step may write so much.
   uint64_t ForJob() const;
@@ -106,9 +107,7 @@ class DiskLedger {
   bool LacksVolume() const;
   bool ExceedsAnyLimit() const { return ExceedsOwnLimit() || LacksVolume(); }
   // The data does not fit on the volume, or the work that would show whether it does is failing.
-  bool IsStuckOnVolume() const {
-    return IsTight() && (TierAndKept() > volume_limit_ || !in_.can_reclaim);
-  }
+  bool IsStuck() const { return TierAndKept() > volume_limit_ || !in_.can_reclaim; }
   // Deletions have used much of the space that is needed to apply them to the tier.
   bool DeletionsMustWait() const { return in_.usage.Available() < FloorOfDeletions(); }
   // Too little is free even for writes that add no data.

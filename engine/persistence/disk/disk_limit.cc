@@ -110,7 +110,7 @@ void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   figures.disk_bytes = usage.total + usage.history + usage.released;
   figures.history_bytes = usage.history;
   figures.history_earliest_ms = meter_->history().earliest_ms();
-  figures.disk_limit_bytes = LedgerOfLimits().ExpectedLimit();
+  figures.disk_limit_bytes = LedgerOfLimits().LimitOrZero();
   figures.disk_full = exceeds_max_disk_.load(std::memory_order_relaxed) ||
                       refuses_.load(std::memory_order_relaxed) ||
                       volume_refuses_.load(std::memory_order_relaxed) || usage.lacks_inodes;
@@ -160,7 +160,7 @@ Result<uint64_t> DiskLimit::CheckRoomBesideStore(uint64_t bytes, std::string_vie
 void DiskLimit::MakeRoomForOtherFiles() {
   meter_->Measure();
   const DiskLedger ledger = Ledger();
-  if (tier_ != nullptr && ledger.IsTight() && meter_->SnapshotsHelp(ledger.usage()) &&
+  if (tier_ != nullptr && meter_->SnapshotsHelp(ledger.usage()) &&
       ledger.usage().outside > ledger.TableBytes())
     static_cast<void>(scheduler_.StartSave(false, SaveOrigin::kFullDisk));
 }
@@ -218,12 +218,11 @@ void DiskLimit::SetAllowances(const DiskLedger& ledger, uint64_t allowance, bool
   if (core_.loading()) allowance = 0;
   const bool counts =
       applies && !refuses && !core_.loading() && allowance < kUncountedAllowanceBytes;
-  const uint64_t on_volume =
-      std::min(ledger.ForDeletionsOnVolume(), core_.loading() ? kFirstAllowanceBytes : UINT64_MAX);
+  uint64_t on_volume = ledger.ForDeletionsOnVolume();
+  if (core_.loading()) on_volume = std::min(on_volume, kFirstAllowanceBytes + on_volume / 64);
   const uint64_t bound = ledger.usage().admitted + allowance;
   uint64_t deletion_bound = WriteVerdict::kAnyBytes;
-  if (applies && ledger.usage().IsTight() &&
-      std::max(allowance, on_volume) < kUncountedAllowanceBytes) {
+  if (applies && std::max(allowance, on_volume) < kUncountedAllowanceBytes) {
     deletion_bound = bound + on_volume;
   } else if (applies && !core_.loading() && (counts || refuses)) {
     deletion_bound = WriteVerdict::kNoSharedBound;
@@ -270,9 +269,7 @@ void DiskLimit::Look() {
     core_.keyspace().dirtied_bytes().Take();
     meter_->Measure();
   }
-  const DiskLedger ledger = Ledger();
-  const bool needs_threads = ledger.IsTight() || (ledger.HasLimit() && tier_ != nullptr);
-  is_watched_ = !core_.loading() && needs_threads && StartThreads();
+  is_watched_ = !core_.loading() && Ledger().HasLimit() && StartThreads();
   if (!is_watched_ && !core_.loading() && tier_ != nullptr) tier_->live_tier().SetRangeBytes(0);
   Follow();
   Announce();
@@ -280,7 +277,7 @@ void DiskLimit::Look() {
 
 // The limit of a volume changes all the time, so only the first one and large changes are logged.
 void DiskLimit::AnnounceLimit() {
-  const uint64_t limit = LedgerOfLimits().ExpectedLimit();
+  const uint64_t limit = LedgerOfLimits().LimitOrZero();
   const bool is_max_disk = limit == Limit();
   if (core_.loading() || limit == 0 || limit == announced_limit_) return;
   if (announced_limit_ && !is_max_disk && limit / 2 < *announced_limit_ &&
@@ -351,7 +348,7 @@ Status DiskLimit::Compact() {
 }
 
 // A measurement lists all tables. It can wait while the writers have used little of what they may
-// write, unless the volume is short of space, which other programs can take too.
+// write, unless the limit comes from the volume, whose space other programs can take too.
 bool DiskLimit::SkipsMeasurement() {
   constexpr int kMostSkipped = 4;
   constexpr uint64_t kPartOfAllowance = 8;
@@ -359,7 +356,7 @@ bool DiskLimit::SkipsMeasurement() {
   const uint64_t allowance = ledger.ForWriters().bytes;
   const uint64_t used = core_.write_verdict().admitted_bytes() - ledger.usage().admitted;
   const bool skips =
-      skipped_measurements_ < kMostSkipped && !ledger.IsTight() && tier_ != nullptr &&
+      skipped_measurements_ < kMostSkipped && ledger.limit() == Limit() && tier_ != nullptr &&
       !tier_->HoldsWriters() && !refuses_.load() && allowance < kUncountedAllowanceBytes &&
       used < allowance / kPartOfAllowance &&
       core_.write_verdict().deletion_burst_used() < ledger.ForDeletions() / kPartOfAllowance;
@@ -387,7 +384,7 @@ PeriodicThread::Duration DiskLimit::Watch() {
       const MutexLock lock(mutex_);
       pause = pacer_.pause();
     }
-    HoldDeletions(ledger.IsTight() && meter_->has_work() && ledger.DeletionsMustWait());
+    HoldDeletions(meter_->has_work() && ledger.DeletionsMustWait());
   }
   reclaim_->Follow(ledger);
   return pause;

@@ -75,7 +75,7 @@ class DiskLimit {
   // an error if `bytes` more would make a cache delete keys. `what` names the files.
   Result<uint64_t> CheckRoomBesideStore(uint64_t bytes, std::string_view what);
   // Such a file did not fit. This starts a snapshot, which releases the log and the oldest
-  // checkpoint, if those take noticeable space on a tight volume.
+  // checkpoint, if those take noticeable space.
   void MakeRoomForOtherFiles();
 
   // Applies the configuration to the last figures. It does not touch the disk.

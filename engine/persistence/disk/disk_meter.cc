@@ -284,7 +284,7 @@ void DiskMeter::BeginWork(Work work) {
 void DiskMeter::EndWork(Work work) {
   const int before = (work == Work::kSave ? saves_ : cleanings_)--;
   HF_CHECK(before > 0);
-  if (usage().IsTight()) Measure();
+  Measure();
 }
 
 }  // namespace holdfast

@@ -212,7 +212,7 @@ DiskReclaim::Work DiskReclaim::DueWork(const DiskLedger& ledger, bool may_drop) 
   if (ledger.can_reclaim() &&
       (!ledger.IsOverfull() || (step == Work::kStep && may_drop && can_drop())))
     return step;
-  const bool urgent = ledger.IsTight() && works() && ledger.DeletionsMustWait() && attempted_ &&
+  const bool urgent = works() && ledger.DeletionsMustWait() && attempted_ &&
                       attempted_->changes != core_.statistics().Sum().changes;
   if (now < next_attempt_ && !urgent) return step;
   next_attempt_ = now + kShortestPassPause;
@@ -238,7 +238,7 @@ Status DiskReclaim::RunThoroughPass(SteadyEvictor& evictor) {
     tier_->live_tier().SetTableBytes(sizes.TableBytes());
   }
   UseReserve(true);
-  const bool takes_snapshots = requested_ || limit_.Ledger().IsStuckOnVolume();
+  const bool takes_snapshots = requested_ || limit_.Ledger().IsStuck();
   if (takes_snapshots && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
   Status outcome = [&]() -> Status {
     const snapshot::RangeCleaner::Pass pass(tier_->live_tier(), sizes.RangeBytes());
@@ -303,7 +303,7 @@ void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started)
   limit_.meter().Measure();
   const Steady::time_point ended = Steady::now();
   // On a full volume, what was deleted during the pass must not wait long for the next one.
-  const std::chrono::seconds longest{lacked_room_ || limit_.Ledger().IsStuckOnVolume() ? 2 : 60};
+  const std::chrono::seconds longest{lacked_room_ || limit_.Ledger().LacksVolume() ? 2 : 60};
   next_attempt_ =
       ended + std::clamp<Steady::duration>(4 * (ended - started), kShortestPassPause, longest);
   if (!GoOn()) return;

@@ -20,6 +20,8 @@ constexpr uint64_t PercentOf(uint64_t bytes, uint64_t percent) {
 struct DiskUsage {
   // It stands for free space that is not known. No sum with it overflows.
   static constexpr uint64_t kUnlimited = uint64_t{1} << 60;
+  // The store or another program may take so much of the volume between two measurements.
+  static constexpr uint64_t kSuddenBytes = uint64_t{1} << 30;
 
   uint64_t total = 0;     // all files; a file with several links counts once
   uint64_t tier = 0;      // the tables that the live tier uses
@@ -68,8 +70,6 @@ struct DiskUsage {
   uint64_t Occupied() const {
     return reserve + preallocated + retained + history + released + (copied == 0 ? total : outside);
   }
-  // The volume may fill up soon, or could not hold a second copy of the data for long.
-  bool IsTight() const { return Available() < (uint64_t{1} << 30) + 2 * total + 4 * pending; }
 };
 
 }  // namespace holdfast

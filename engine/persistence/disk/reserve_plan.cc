@@ -27,11 +27,11 @@ uint64_t ReservePlan::ForDeletions() const {
 // come before the next measurement. Only a tiny store on a large volume goes without. A snapshot
 // that copies all data has only a part of its room held, or the store would always take it twice.
 uint64_t ReservePlan::WholeReserve() const {
-  if (usage.total + usage.pending < 16 * kVolumeMegabyte && usage.free > 1024 * kVolumeMegabyte)
-    return 0;
+  const uint64_t surplus = ExcessOver(usage.free, DiskUsage::kSuddenBytes);
+  if (surplus > 0 && usage.total + usage.pending < 16 * kVolumeMegabyte) return 0;
   const bool copies_all = usage.lacks_tier || usage.copied > 0;
   const uint64_t left_out = copies_all ? ExcessOver(ForSnapshot(), 256 * kVolumeMegabyte) : 0;
-  return Needed() - left_out + std::min({usage.pending, usage.free / 64, 64 * kVolumeMegabyte});
+  return Needed() - left_out + std::min({usage.pending, surplus / 8, 64 * kVolumeMegabyte});
 }
 
 uint64_t ReservePlan::Slack() const {

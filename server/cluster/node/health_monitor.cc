@@ -46,11 +46,11 @@ void ImpairIfStalled(Health& health, const config::Config& config, std::string_v
 
 // Any entry may be a deletion, so entries get the room that a standalone store gives to those, but
 // never that of the next snapshot or compaction. The store measures its volume often only while
-// that is tight. Otherwise the caller sets the bytes.
+// it has a limit. Otherwise the caller sets the bytes.
 EntryRoom RoomForEntries(Store& store, const DiskLedger& ledger) {
   EntryRoom room{.is_being_made = store.log().disk_guard().limit().meter().has_work() &&
                                   !store.log().scheduler().SnapshotsFail()};
-  if (ledger.IsTight()) {
+  if (ledger.HasLimit()) {
     room.bytes = ledger.ForEntries();
     room.index = ledger.usage().frames;
   } else if (const aof::LogFront* log = store.core().log().writer()) {
@@ -188,7 +188,7 @@ void HealthMonitor::CheckSpace(Store& store, Health& health) {
   }
   const DiskLedger ledger = limit.Ledger();
   health.entry_room = RoomForEntries(store, ledger);
-  if (ledger.IsTight()) {
+  if (ledger.HasLimit()) {
     health.data_room = ledger.ForWritersOnVolume();
     health.disk_is_full = health.data_room == 0 && !refusal.empty();
   }

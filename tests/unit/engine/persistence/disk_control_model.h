@@ -154,7 +154,7 @@ class DiskControlModel {
     const double logged = std::min({kLoggedShare * std::min(settings_.deleted, Live()),
                                     deletion_bound_ - seen_.admitted, deletion_burst_});
     if (logged < 1 || holds_deletions_) return false;
-    if (usage_.IsTight()) seen_.admitted += logged;
+    if (Ledger().ForDeletionsOnVolume() < (uint64_t{512} << 20)) seen_.admitted += logged;
     deleted_ += logged;
     deletion_burst_ -= logged;
     log_ += logged;
@@ -267,7 +267,7 @@ class DiskControlModel {
 
   void Watch() {
     const bool skips = skipped_ < 4 && seen_.admission == DiskAdmission::kOpen &&
-                       !usage_.IsTight() && deleted_ == seen_deleted_ &&
+                       Ledger().limit() == Whole(settings_.limit) && deleted_ == seen_deleted_ &&
                        Whole(seen_.admitted) - usage_.admitted < Ledger().ForWriters().bytes / 8;
     skipped_ = skips ? skipped_ + 1 : 0;
     seen_deleted_ = deleted_;
@@ -441,7 +441,7 @@ class DiskControlModel {
 
   void RunThoroughPass() {
     const int64_t started_ms = seen_.now_ms;
-    const bool takes_snapshots = Ledger().IsStuckOnVolume();
+    const bool takes_snapshots = Ledger().IsStuck();
     uses_reserve_ = true;
     if (takes_snapshots && log_ > 0) Snapshot();
     Land();
@@ -451,7 +451,7 @@ class DiskControlModel {
     if (takes_snapshots) Snapshot();
     uses_reserve_ = false;
     Measure();
-    const int64_t longest_ms = Ledger().IsStuckOnVolume() ? 2000 : 60'000;
+    const int64_t longest_ms = Ledger().LacksVolume() ? 2000 : 60'000;
     next_attempt_ms_ =
         seen_.now_ms + std::clamp<int64_t>(4 * (seen_.now_ms - started_ms), 1000, longest_ms);
     if (!Ledger().ExceedsOwnLimit()) return;

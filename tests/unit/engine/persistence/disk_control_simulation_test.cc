@@ -75,7 +75,7 @@ class DiskControlRun {
   double Limit() const {
     DiskLedger::Inputs inputs = model_.Inputs();
     inputs.usage.free += static_cast<uint64_t>(model_.observed().history + model_.observed().dump);
-    return static_cast<double>(DiskLedger(inputs).ExpectedLimit());
+    return static_cast<double>(DiskLedger(inputs).LimitOrZero());
   }
 
   void Tick() {
@@ -193,7 +193,7 @@ class DiskControlRun {
         otherwise, s.drops, s.strings, s.overwrites, s.memory / Limit(), s.volume / Limit());
     history_.push_back({model_.observed(), model_.Ledger()});
     for (const auto& [seen, ledger] : history_) {
-      const uint64_t limit = ledger.ExpectedLimit();
+      const uint64_t limit = ledger.LimitOrZero();
       const auto percent = [limit](auto bytes) {
         return 100 * static_cast<double>(bytes) / static_cast<double>(limit);
       };

@@ -73,7 +73,7 @@ TEST(DiskLedger, ATableIsASmallPartOfTheLimit) {
 
 TEST(DiskLedger, TheLimitIsTheSmallerOfMaxDiskAndTheVolume) {
   EXPECT_FALSE(DiskLedger({}).HasLimit());
-  EXPECT_EQ(DiskLedger({}).ExpectedLimit(), 0U);
+  EXPECT_EQ(DiskLedger({}).LimitOrZero(), 0U);
   Inputs inputs = OnVolume(800, 100);
   const uint64_t of_volume = DiskLedger(inputs).limit();
   EXPECT_NEAR(of_volume, 890 * kMb, 10 * kMb);
@@ -86,7 +86,7 @@ TEST(DiskLedger, TheLimitIsTheSmallerOfMaxDiskAndTheVolume) {
   EXPECT_FALSE(DiskLedger(inputs).HasLimit());
   const DiskLedger on_large_volume(OnVolume(100, 20'000));
   EXPECT_FALSE(on_large_volume.HasLimit());
-  EXPECT_GT(on_large_volume.ExpectedLimit(), 19'000 * kMb);
+  EXPECT_GT(on_large_volume.LimitOrZero(), 19'000 * kMb);
 }
 
 TEST(DiskLedger, NothingIsDueFarBelowTheLimit) {
@@ -304,10 +304,9 @@ TEST(DiskLedger, OnlyAJobThatLacksRoomWaitsForObsoleteTables) {
   EXPECT_FALSE(DiskLedger(with_other_files).RemovalPrecedesJob(30 * kPart));
 }
 
-TEST(DiskLedger, AJobWaitsForObsoleteTablesOnATightVolumeUnlessWritersWaitForThatVolume) {
+TEST(DiskLedger, AJobWaitsForObsoleteTablesOnASmallVolumeUnlessWritersWaitForThatVolume) {
   Inputs cache = WithObsoleteTables(OnVolume(900, 600, /*drops=*/true), 100 * kMb);
   cache.max_disk = 1000 * kMb;
-  ASSERT_TRUE(DiskLedger(cache).IsTight());
   EXPECT_TRUE(DiskLedger(cache).RemovalPrecedesJob(30 * kMb));
   Inputs database = WithObsoleteTables(OnVolume(900, 0), 100 * kMb);
   database.usage.reserve /= 4;

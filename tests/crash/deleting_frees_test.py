@@ -103,7 +103,7 @@ class Store:
         return accepted
 
     def take_free_space(self):
-        """The neighbour fills the disk at a moment when the reserve is not lent out."""
+        """The neighbour fills the disk at a moment when the reserve is whole."""
         def filled():
             info = self.client.must("INFO", "tiering", "persistence")
             if b"compaction_in_progress:1" in info or b"rdb_bgsave_in_progress:1" in info:
@@ -237,7 +237,7 @@ def case_a_program_that_goes_on_filling(store):
 
 
 def fill_during_a_compaction(store, goes_on):
-    """Without the AOF, the store has lent its reserve for a third of the volume just then."""
+    """Without the AOF, the store has released its reserve for a third of the volume just then."""
     numbers = store.start("--appendonly", "no").fill(new_string)
     store.delete([("DEL", key(n)) for n in numbers[len(numbers) // 2:]])
     eventually("COMPACT finds room", lambda: store.client.command("COMPACT") == "OK", PATIENCE_S)

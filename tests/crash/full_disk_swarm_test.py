@@ -9,6 +9,7 @@ Writes must then resume, and every key must have its last acknowledged value.
 It mounts file systems, so without root it is skipped.
 
   full_disk_swarm_test.py --seeds 500 --keep-going
+  full_disk_swarm_test.py --quota       hides the size of the volumes, as a quota does
 """
 
 import collections
@@ -21,12 +22,14 @@ import threading
 import time
 import traceback
 import zlib
+from pathlib import Path
 
 from harness import skips
 from harness.campaign import Result, parse_campaign, report_campaign
 from harness.cases import PROBLEMS, option
 from harness.checks import PATIENCE_S, eventually, expect, wait_until
 from harness.nodes import BROKEN, TRANSIENT, Cluster, NamedServer, is_error
+from harness.preloading import preloading_wrapper
 from harness.replication import await_link, catch_up
 from harness.resp import parse
 from harness.server_process import built
@@ -133,6 +136,9 @@ class Run:
             options.embedded if self.kind == "embedded" else options.server, folder,
             [os.path.join(volume.path, "data") for volume in self.volumes],
             [word for name, value in self.settings.items() for word in ("--" + name, value)])
+        if options.quota:
+            for store in self.host.stores:
+                store.wrapper = preloading_wrapper("volume_quirks", Path(folder), HIDDEN_QUOTA=1)
         self.possible, self.version, self.steps = {}, 0, []
         self.has_neighbour = False
         self.neighbour_ends = threading.Event()
@@ -333,7 +339,8 @@ def run_seed(seed, options):
 def main():
     options = parse_campaign(__doc__, "16", [
         option("--hosts", type=lambda names: names.split(","), default=list(HOSTS),
-               help="the seeds alternate between these (default: %s)" % ",".join(HOSTS))])
+               help="the seeds alternate between these (default: %s)" % ",".join(HOSTS)),
+        option("--quota", action="store_true", help="the free space does not show the limit")])
     options.embedded = built("tests", "swarm_host")
     if set(options.hosts) - set(HOSTS):
         sys.exit("--hosts takes only " + ", ".join(HOSTS))

@@ -123,10 +123,14 @@ def case_a_snapshot_of_much_changed_data(binary, folder):
         store.expect_values(may_be_evicted=True)
 
 
-def case_a_cache_whose_data_is_all_in_memory_at_the_quota(binary, folder):
-    with store_under_quota(binary, folder, [*CACHE, "--maxmemory", "1gb"], 128) as store:
-        store.write(192)
-        store.expect_values(may_be_evicted=True)
+def case_a_database_that_meets_the_quota_before_its_first_snapshot(binary, folder):
+    """All data is dirty then, and only the reserve has room for it."""
+    with store_under_quota(binary, folder, ["--maxmemory", "1gb"], 128) as store:
+        store.write(80)
+        store.await_warning()
+        store.server.kill()
+        store.server.start()
+        store.expect_values()
 
 
 def case_another_program_under_the_same_quota(binary, folder):

@@ -53,6 +53,8 @@ class SnapshotSender::OpenCheckpoint {
   CheckpointGeneration Generation() const {
     if (snapshot::VersionOfCheckpoint(listed_.metadata_bytes) < snapshot::kFirstVersionWithFeatures)
       return CheckpointGeneration::kWithoutFeatures;
+    if (snapshot::ListsTextFile(listed_.metadata, snapshot::kLargeStringsFile))
+      return CheckpointGeneration::kLargeStrings;
     if (snapshot::ListsTextFile(listed_.metadata, snapshot::kJsonHashKeysFile))
       return CheckpointGeneration::kJsonHashKeys;
     // Both features came with version 0.5.0.

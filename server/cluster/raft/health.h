@@ -64,6 +64,7 @@ inline constexpr uint64_t kReadsJsonHashKeysBit = 0x8000;
 // These bits are 0 if the room is not limited, and otherwise one more than its number of bits.
 inline constexpr int kDataRoomShift = 16;
 inline constexpr uint64_t kDataRoomBits = 0x3f;
+inline constexpr uint64_t kReadsLargeStringsBit = 0x400000;
 
 inline uint64_t EncodeDataRoom(uint64_t room) {
   const uint64_t code = static_cast<uint64_t>(std::bit_width(room)) + 1;
@@ -78,14 +79,16 @@ inline uint64_t DecodeDataRoom(uint64_t code) {
 inline uint64_t EncodeCheckpointGeneration(CheckpointGeneration generation) {
   return (generation >= CheckpointGeneration::kWithFeatures ? kReadsCheckpointFeaturesBit : 0) |
          (generation >= CheckpointGeneration::kSeparateStrings ? kReadsSeparateStringsBit : 0) |
-         (generation >= CheckpointGeneration::kJsonHashKeys ? kReadsJsonHashKeysBit : 0);
+         (generation >= CheckpointGeneration::kJsonHashKeys ? kReadsJsonHashKeysBit : 0) |
+         (generation >= CheckpointGeneration::kLargeStrings ? kReadsLargeStringsBit : 0);
 }
 
 inline CheckpointGeneration DecodeCheckpointGeneration(uint64_t bits) {
   if ((bits & kReadsCheckpointFeaturesBit) == 0) return CheckpointGeneration::kWithoutFeatures;
   if ((bits & kReadsSeparateStringsBit) == 0) return CheckpointGeneration::kWithFeatures;
   if ((bits & kReadsJsonHashKeysBit) == 0) return CheckpointGeneration::kSeparateStrings;
-  return CheckpointGeneration::kJsonHashKeys;
+  if ((bits & kReadsLargeStringsBit) == 0) return CheckpointGeneration::kJsonHashKeys;
+  return CheckpointGeneration::kLargeStrings;
 }
 
 inline void AddCondition(FollowerReport& report, const FollowerCondition& condition) {

@@ -74,8 +74,9 @@ enum class CheckpointGeneration : uint8_t {
   kWithoutFeatures,  // Version 0.3.0 refuses every checkpoint that lists features.
   kWithFeatures,     // Version 0.4.0 does not know the feature `separate-strings`.
   kSeparateStrings,  // Version 0.5.0 does not know the feature `json-hash-keys`.
-  kJsonHashKeys,
-  kNewest = kJsonHashKeys,
+  kJsonHashKeys,     // Version 0.6.0 does not know the feature `large-strings`.
+  kLargeStrings,
+  kNewest = kLargeStrings,
 };
 
 // Followers send this periodically. It also carries a FollowerCondition (health.h).

@@ -917,9 +917,12 @@ class SnapshotTransferTest : public testing::Test {
     {
       const auto db = Must(leader_.OpenStandalone());
       SeededRandom random(1);
-      std::string value(3 * kSnapshotChunkBytes, '\0');
-      for (char& byte : value) byte = static_cast<char>(random.Next());
-      db->NewSession()->Execute({"SET", "large", value});
+      const auto session = db->NewSession();
+      std::string value(3000, '\0');  // A longer string would give the checkpoint a feature.
+      for (uint64_t bytes = 0; bytes < 3 * kSnapshotChunkBytes; bytes += value.size()) {
+        for (char& byte : value) byte = static_cast<char>(random.Next());
+        session->Execute({"SET", std::to_string(bytes), value});
+      }
     }
     leader_.Init();
     leader_.SnapshotAt(10);
@@ -1093,17 +1096,29 @@ TEST_F(SnapshotTransferTest, TheSenderKnowsTheGenerationThatEachPeerAsksFor) {
   EXPECT_TRUE(sender_->RequestedGenerations().empty());
 }
 
+TEST_F(SnapshotTransferTest, ACheckpointWithLargeStringsHasTheirGeneration) {
+  leader_.SnapshotAt(20);
+  const ListedCheckpoint newest = leader_.Newest();
+  Must(snapshot::PutTextFile(leader_.files, newest.path, snapshot::kLargeStringsFile, "marker"));
+  Must(snapshot::SealCheckpoint(leader_.files, newest.path, newest.metadata));
+  Offer(20);
+  Pump();
+  EXPECT_THAT(sender_->RequestedGenerations(),
+              testing::ElementsAre(testing::Pair(kSecond, CheckpointGeneration::kLargeStrings)));
+}
+
 TEST(CheckpointGenerationTest, TheReportsOfEachReleaseAreUnderstood) {
   const auto generation_of = [](FollowerReport report) {
     return TakeCondition(report).checkpoint_generation;
   };
-  // These are the reports of healthy nodes of versions 0.3.0, 0.4.0 and 0.5.0.
+  // These are the reports of healthy nodes of versions 0.3.0 to 0.6.0.
   EXPECT_EQ(generation_of({.snapshot_done_bytes = 0}), CheckpointGeneration::kWithoutFeatures);
   EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x200}), CheckpointGeneration::kWithFeatures);
   EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x6200}), CheckpointGeneration::kSeparateStrings);
+  EXPECT_EQ(generation_of({.snapshot_done_bytes = 0xe200}), CheckpointGeneration::kJsonHashKeys);
   FollowerReport own;
   AddCondition(own, {});
-  EXPECT_EQ(own.snapshot_done_bytes, 0xe200U);  // A leader of version 0.4.0 looks for 0x200.
+  EXPECT_EQ(own.snapshot_done_bytes, 0x40e200U);  // A leader of version 0.4.0 looks for 0x200.
   EXPECT_EQ(generation_of(own), CheckpointGeneration::kNewest);
   // A node that is receiving the files of a snapshot has accepted its metadata.
   EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x200, .snapshot_total_bytes = 0x400}),

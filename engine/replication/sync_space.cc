@@ -66,7 +66,7 @@ Status CheckRoomForLoad(Core& core, StorePersistence& persistence, File& file,
   if (!persists || data.command_bytes == 0) return {};
   DiskLimit& limit = persistence.disk_guard().limit();
   const bool has_tier = persistence.directory().has_tier();
-  limit.meter().Measure();
+  limit.meter().Measure(/*doubts_quota=*/true);
   DiskUsage usage = limit.meter().usage();
   // The meter knows only the volumes of the machine's own file system.
   usage.free =

@@ -146,7 +146,7 @@ DiskLedger::Inputs DiskLimit::InputsLocked() const {
 
 Result<uint64_t> DiskLimit::CheckRoomBesideStore(uint64_t bytes, std::string_view what) {
   if (!DropsKeys()) return DiskUsage::kUnlimited;
-  meter_->Measure();
+  meter_->Measure(/*doubts_quota=*/true);
   const uint64_t room = LedgerOfLimits().ForOtherFiles();
   if (room >= bytes) return room;
   return MakeError(

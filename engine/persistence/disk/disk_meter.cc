@@ -187,8 +187,6 @@ void DiskMeter::MeasureVolume(DiskUsage& usage) const {
 }
 
 void DiskMeter::KeepReserve(DiskUsage& usage) {
-  MeasureVolume(usage);  // The size of the history is known only now.
-  RenewQuota(usage);
   const uint64_t target = ReservePlan{usage}.ReserveTarget();
   if (target == usage.reserve) return;
   const bool met_quota = directory_.reserve().Resize(target);
@@ -200,13 +198,14 @@ void DiskMeter::KeepReserve(DiskUsage& usage) {
 // The reserve grows beyond its size for a moment. That shows whether a quota has made a write fail,
 // or whether the known one has changed. Other writes may fail meanwhile, so this is rare while the
 // store has room, and takes only a small part of the time.
-void DiskMeter::RenewQuota(DiskUsage& usage) {
+void DiskMeter::RenewQuota(DiskUsage& usage, bool doubts_quota) {
   using Steady = std::chrono::steady_clock;
   const bool writes_fail = WritesOrPreallocationsLackSpace(core_, directory_, scheduler_);
   const bool is_full = DiskLedger({.usage = usage}).LacksVolume();
   const Steady::time_point now = Steady::now();
   if ((usage.quota == 0 ? !writes_fail || is_full : has_work()) ||
-      now < quota_pause_from_ + std::chrono::seconds(writes_fail || is_full ? 1 : 600))
+      now < quota_pause_from_ +
+                std::chrono::seconds(writes_fail || is_full || doubts_quota ? 1 : 600))
     return;
   const std::optional<aof::VolumeFacts> volume = aof::VolumeOf(directory_.LogDirectory());
   if (!volume || usage.free == DiskUsage::kUnlimited) return;
@@ -239,7 +238,7 @@ DiskUsage DiskMeter::MeasureAndTrimHistory(uint64_t admitted, uint64_t pending) 
 }
 
 // What is read first may be counted again in what is read later, but it is never missed.
-void DiskMeter::Measure() {
+void DiskMeter::Measure(bool doubts_quota) {
   const MutexLock measuring(measuring_mutex_);
   const uint64_t admitted = core_.write_verdict().admitted_bytes();
   const aof::LogFront* log = core_.log().writer();
@@ -252,7 +251,11 @@ void DiskMeter::Measure() {
   usage.saving = saves_.load() > 0;
   usage.cleaning = cleanings_.load() > 0;
   usage.is_flushed = usage.saving && !core_.loading() && IsFlushed(core_, directory_);
-  if (!core_.loading() && directory_.reserve().is_open()) KeepReserve(usage);
+  if (!core_.loading() && directory_.reserve().is_open()) {
+    MeasureVolume(usage);  // The size of the history is known only now.
+    RenewQuota(usage, doubts_quota);
+    KeepReserve(usage);
+  }
   if (directory_.has_tier())
     directory_.tier()->BoundLandings(DiskLedger({.usage = usage}).ForLanding());
   const MutexLock lock(mutex_);

@@ -34,8 +34,9 @@ class DiskMeter {
 
   HistoryRetention& history() { return history_; }
 
-  // It first removes the history that is too old or too large.
-  void Measure() HF_EXCLUDES(measuring_mutex_, mutex_);
+  // It first removes the history that is too old or too large. A caller that may refuse some work
+  // for lack of room `doubts_quota`, because the operator may have raised that.
+  void Measure(bool doubts_quota = false) HF_EXCLUDES(measuring_mutex_, mutex_);
   // Returns the last measurement. It may be called under any lock.
   DiskUsage usage() const HF_EXCLUDES(mutex_);
   // Whether the free space has changed by much, compared with itself or with the reserve. This is
@@ -60,7 +61,7 @@ class DiskMeter {
   DiskUsage EstimateFiles(uint64_t admitted) const HF_EXCLUDES(mutex_);
   void MeasureVolume(DiskUsage& usage) const;
   void KeepReserve(DiskUsage& usage) HF_REQUIRES(measuring_mutex_);
-  void RenewQuota(DiskUsage& usage) HF_REQUIRES(measuring_mutex_);
+  void RenewQuota(DiskUsage& usage, bool doubts_quota) HF_REQUIRES(measuring_mutex_);
 
   Core& core_;
   const DataDirectory& directory_;

@@ -149,8 +149,14 @@ class Case:
             return b"compaction_in_progress:1" in info and b"rdb_last_bgsave_status:ok" in info
         while self.clock.wait_until(makes_progress, 1.5):
             pass
-        self.neighbour.fill()
-        client.until(REFUSED, "PERSIST", "no such key")
+
+        def is_exhausted():
+            """A snapshot, for example after keys have expired, may still give space back."""
+            self.neighbour.fill()
+            reply = client.ask("PERSIST", "no such key")
+            return isinstance(reply, ReplyError) and reply.startswith(REFUSED)
+        if not self.clock.wait_until(is_exhausted, LIMIT_S):
+            self.problems.append("PERSIST is not refused although " + self.volume.describe())
         return keys
 
     def restart(self):

@@ -11,11 +11,13 @@ void WatchTable::Watcher::Became(KeyLife now) {
   life = now;
 }
 
-void WatchTable::Add(int database, std::string_view key, WatchMark* mark, KeyLife life) {
+bool WatchTable::Add(int database, std::string_view key, WatchMark* mark, KeyLife life) {
   std::vector<Watcher>& watchers = watched_[KeyName{database, std::string(key)}];
   const auto same = [mark](const Watcher& watcher) { return watcher.mark == mark; };
-  if (std::none_of(watchers.begin(), watchers.end(), same)) watchers.push_back({mark, life});
+  if (std::ranges::any_of(watchers, same)) return false;
+  watchers.push_back({mark, life});
   interest_.Set(Interest::kWatched, true);
+  return true;
 }
 
 void WatchTable::Remove(int database, std::string_view key, WatchMark* mark) {

@@ -32,8 +32,9 @@ class WatchTable {
  public:
   explicit WatchTable(Interest& interest) : interest_(interest) {}
   bool Empty() const { return watched_.empty(); }
-  // Registering the same mark twice for a key has no effect. `life`: what the key is now.
-  void Add(int database, std::string_view key, WatchMark* mark, KeyLife life);
+  // Registering the same mark twice for a key has no effect, and returns false. `life`: what the
+  // key is now.
+  bool Add(int database, std::string_view key, WatchMark* mark, KeyLife life);
   void Remove(int database, std::string_view key, WatchMark* mark);
   // Another mark takes the place of one: changes mark that one from now on.
   void Replace(int database, std::string_view key, const WatchMark* mark, WatchMark* by);

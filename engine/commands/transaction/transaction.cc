@@ -1,7 +1,5 @@
 #include "engine/commands/transaction/handlers.h"
 
-#include <algorithm>
-
 namespace holdfast::commands {
 namespace {
 
@@ -84,15 +82,11 @@ void WatchKeys(CommandContext& ctx) {
   }
   std::vector<Watch>& watches = ctx.session.watches;
   for (const keyspace::KeyHandle& key : ctx.keys) {
-    const auto same = [&](const Watch& watch) {
-      return watch.database == key.database && watch.key == key.name();
-    };
-    if (std::any_of(watches.begin(), watches.end(), same)) continue;
     const keyspace::KeyLife life = ctx.access.Expired(key)           ? keyspace::KeyLife::kExpired
                                    : ctx.access.Peek(key) != nullptr ? keyspace::KeyLife::kPresent
                                                                      : keyspace::KeyLife::kAbsent;
-    key.shard->watchers.Add(key.database, key.name(), &ctx.session.watch_mark, life);
-    watches.push_back({key.database, std::string(key.name())});
+    if (key.shard->watchers.Add(key.database, key.name(), &ctx.session.watch_mark, life))
+      watches.push_back({key.database, std::string(key.name())});
   }
   CountWatches(ctx.session);
   ctx.reply.Ok();

@@ -1,9 +1,8 @@
-// The load generator of bench/cache.py and bench/day.py. A request is a GET and, after a miss, a
-// SET with a TTL. Each client sends one command at a time, and the keys follow a Zipf distribution
-// with exponent 0.8.
+// The load generator of bench/cache.py, bench/day.py and bench/real_size.py. A request is a GET
+// and, after a miss, a SET with a TTL. The keys follow a Zipf distribution with exponent 0.8.
 //
 //   cache_load PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS SEED
-//              [RATE [MODE]]
+//              [RATE [MODE [BATCH]]]
 //
 // PROTOCOL is resp or memcached, and CONTENT is random or text. The values have from SMALLEST to
 // LARGEST bytes, and SIZES is their distribution: uniform or log-uniform. The TTLs lie between half
@@ -15,9 +14,11 @@
 // put it behind counts toward the wait of its next GET. Every request that is due within SECONDS is
 // sent, so the load lasts longer if the clients are behind at the end.
 //
-// MODE is cache-aside, which is the default, fill or overwrite. In the last two, a request is only
-// a SET. A fill sets the keys in turn, from the least popular on, and overwrite picks them
-// uniformly.
+// MODE is cache-aside, which is the default, fill, overwrite or read. With fill and overwrite, a
+// request is only a SET, and with read only a GET. A fill sets the keys in turn, from the least
+// popular on, and the last two modes pick them uniformly.
+//
+// Each client sends BATCH requests at a time, which is 1 by default. A RATE needs that default.
 //
 // The output is one line of JSON with the fields of Result in bench/cache.py. A refused SET is
 // counted, and the first refusal goes to the standard error. The program exits with status 2 at the
@@ -38,6 +39,7 @@
 #include <limits>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "bench/load_support.h"
@@ -50,7 +52,7 @@ constexpr size_t kPoolBytes = size_t{16} << 20;
 constexpr size_t kSmallestValueBytes = 32;  // A value begins with its key.
 constexpr double kNever = std::numeric_limits<double>::infinity();
 
-enum class Mode : uint8_t { kCacheAside, kFill, kOverwrite };
+enum class Mode : uint8_t { kCacheAside, kFill, kOverwrite, kRead };
 
 struct Options {
   uint16_t port;
@@ -67,6 +69,7 @@ struct Options {
   uint64_t seed;
   uint64_t rate;
   Mode mode;
+  size_t batch;
 };
 
 std::string MakeRandomPool() {
@@ -117,9 +120,9 @@ Item MakeItem(const Options& options, std::string_view pool, uint64_t rank) {
   return item;
 }
 
-enum class Reply : uint8_t { kIncomplete, kHit, kMiss, kStored, kRefused, kDisconnected };
+enum class Reply : uint8_t { kIncomplete, kHit, kMiss, kStored, kRefused };
 
-// One connection, which has at most one command in flight.
+// One connection, which sends the commands of a batch together.
 class Client {
  public:
   Client(uint16_t port, bool memcached) : socket_(ConnectToLoopback(port)), memcached_(memcached) {}
@@ -127,103 +130,110 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  const Item& item() const { return item_; }
+  bool is_idle() const { return unanswered_.empty(); }
+  // These two describe the command that was answered last.
+  const Item& item() const { return answered_.item; }
+  Clock::time_point sent_at() const { return answered_.sent_at; }
   const std::string& refusal() const { return refusal_; }
-  Clock::time_point sent_at() const { return sent_at_; }
   pollfd events() const {
-    return {socket_, static_cast<short>(sent_ < output_.size() ? POLLOUT : POLLIN), 0};
+    return {socket_, static_cast<short>(output_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
   }
 
   void Get(const Item& item) {
-    item_ = item;
-    output_.assign(memcached_ ? "get " : "*2\r\n$3\r\nGET\r\n" + BulkHeader(item_.key.size()));
-    output_.append(item_.key).append("\r\n");
-    Start(false);
+    output_.append(memcached_ ? "get " : "*2\r\n$3\r\nGET\r\n" + BulkHeader(item.key.size()));
+    output_.append(item.key).append("\r\n");
+    unanswered_.push_back({item, false, Clock::now()});
   }
 
   void Set(const Item& item, uint64_t ttl_seconds) {
-    item_ = item;
-    Set(ttl_seconds);
-  }
-
-  // Stores the item of the last GET.
-  void Set(uint64_t ttl_seconds) {
     const std::string ttl = std::to_string(ttl_seconds);
-    const size_t size = item_.value_size();
-    output_.assign(memcached_
-                       ? "set " + item_.key + " 0 " + ttl + " " + std::to_string(size) + "\r\n"
-                       : "*5\r\n$3\r\nSET\r\n" + Bulk(item_.key) + BulkHeader(size));
-    output_.append(item_.key).append(item_.slice).append("\r\n");
+    const size_t size = item.value_size();
+    output_.append(memcached_
+                       ? "set " + item.key + " 0 " + ttl + " " + std::to_string(size) + "\r\n"
+                       : "*5\r\n$3\r\nSET\r\n" + Bulk(item.key) + BulkHeader(size));
+    output_.append(item.key).append(item.slice).append("\r\n");
     if (!memcached_) output_.append(Bulk("EX")).append(Bulk(ttl));
-    Start(true);
+    unanswered_.push_back({item, true, Clock::now()});
   }
 
-  // Sends or receives what it can without blocking, so that one connection delays no other.
-  Reply Advance() {
-    if (sent_ < output_.size()) return Send() ? Reply::kIncomplete : Reply::kDisconnected;
+  // It never blocks, so that one connection delays no other. Receive reports a closed connection.
+  void Send() {
+    if (output_.empty()) return;
+    const ssize_t sent =
+        ::send(socket_, output_.data(), output_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent > 0) output_.erase(0, static_cast<size_t>(sent));
+  }
+
+  // Returns false if the server has closed the connection.
+  bool Receive() {
     std::array<char, 256 << 10> bytes;
     const ssize_t got = ::recv(socket_, bytes.data(), bytes.size(), 0);
-    if (got <= 0) return Reply::kDisconnected;
+    if (got <= 0) return false;
+    input_.erase(0, std::exchange(taken_, 0));
     input_.append(bytes.data(), static_cast<size_t>(got));
-    const size_t line_end = input_.find("\r\n");
+    return true;
+  }
+
+  Reply TakeReply() {
+    const size_t line_end = input_.find("\r\n", taken_);
     if (line_end == std::string::npos) return Reply::kIncomplete;
-    const std::string_view line(input_.data(), line_end);
-    const std::string_view rest = std::string_view(input_).substr(line_end + 2);
-    return setting_ ? CheckSetReply(line, rest) : CheckGetReply(line, rest);
+    const std::string_view line = std::string_view(input_).substr(taken_, line_end - taken_);
+    if (unanswered_.empty()) Die("no command was waiting for the reply " + std::string(line));
+    std::string_view rest = std::string_view(input_).substr(line_end + 2);
+    const Command& command = unanswered_.front();
+    const Reply reply =
+        command.sets ? CheckSetReply(command.item, line) : CheckGetReply(command.item, line, rest);
+    if (reply == Reply::kIncomplete) return reply;
+    taken_ = input_.size() - rest.size();
+    answered_ = std::move(unanswered_.front());
+    unanswered_.pop_front();
+    return reply;
   }
 
  private:
+  struct Command {
+    Item item;
+    bool sets = false;
+    Clock::time_point sent_at;
+  };
+
   static std::string BulkHeader(size_t size) { return "$" + std::to_string(size) + "\r\n"; }
   static std::string Bulk(const std::string& text) {
     return BulkHeader(text.size()) + text + "\r\n";
   }
 
-  void Start(bool setting) {
-    setting_ = setting;
-    input_.clear();
-    sent_ = 0;
-    sent_at_ = Clock::now();
-    Send();  // After a failure, Advance() tries again and reports it.
-  }
-
-  bool Send() {
-    const ssize_t sent = ::send(socket_, output_.data() + sent_, output_.size() - sent_,
-                                MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (sent > 0) sent_ += static_cast<size_t>(sent);
-    return sent > 0 || errno == EAGAIN;
-  }
-
-  Reply CheckSetReply(std::string_view line, std::string_view rest) {
-    if (rest.empty() && line == (memcached_ ? "STORED" : "+OK")) return Reply::kStored;
-    if (!rest.empty() || !line.starts_with(memcached_ ? "SERVER_ERROR" : "-"))
-      Die("the SET of " + item_.key + " got the unexpected reply " + std::string(line));
+  Reply CheckSetReply(const Item& item, std::string_view line) {
+    if (line == (memcached_ ? "STORED" : "+OK")) return Reply::kStored;
+    if (!line.starts_with(memcached_ ? "SERVER_ERROR" : "-"))
+      Die("the SET of " + item.key + " got the unexpected reply " + std::string(line));
     refusal_ = line;
     return Reply::kRefused;
   }
 
-  Reply CheckGetReply(std::string_view line, std::string_view rest) const {
-    if (rest.empty() && line == (memcached_ ? "END" : "$-1")) return Reply::kMiss;
-    const size_t size = item_.value_size();
+  // Takes the value off `rest`.
+  Reply CheckGetReply(const Item& item, std::string_view line, std::string_view& rest) const {
+    if (line == (memcached_ ? "END" : "$-1")) return Reply::kMiss;
+    const size_t size = item.value_size();
     const std::string expected =
-        (memcached_ ? "VALUE " + item_.key + " 0 " : "$") + std::to_string(size);
+        (memcached_ ? "VALUE " + item.key + " 0 " : "$") + std::to_string(size);
     if (line != expected)
-      Die("the GET of " + item_.key + " got " + std::string(line) + " instead of " + expected);
+      Die("the GET of " + item.key + " got " + std::string(line) + " instead of " + expected);
     const std::string_view ending = memcached_ ? "\r\nEND\r\n" : "\r\n";
     if (rest.size() < size + ending.size()) return Reply::kIncomplete;
-    if (!item_.HasValue(rest.substr(0, size)) || rest.substr(size) != ending)
-      Die("the GET of " + item_.key + " got a wrong value");
+    if (!item.HasValue(rest.substr(0, size)) || !rest.substr(size).starts_with(ending))
+      Die("the GET of " + item.key + " got a wrong value");
+    rest.remove_prefix(size + ending.size());
     return Reply::kHit;
   }
 
   const int socket_;
   const bool memcached_;
-  Item item_;
-  bool setting_ = false;
-  std::string output_;
-  size_t sent_ = 0;  // So many bytes of output_ have been sent.
+  std::deque<Command> unanswered_;
+  Command answered_;
+  std::string output_;  // These bytes have yet to be sent.
   std::string input_;
+  size_t taken_ = 0;  // So many bytes of input_ belong to answered commands.
   std::string refusal_;
-  Clock::time_point sent_at_;
 };
 
 // When one client's requests are due. All times are seconds since the start of the load.
@@ -315,7 +325,8 @@ class Load {
       std::ranges::transform(clients_, polled.begin(), &Client::events);
       Poll(polled, next_due);
       for (size_t i = 0; i < clients_.size(); ++i) {
-        if (polled[i].revents != 0) Handle(clients_[i], schedules_[i], clients_[i].Advance());
+        if ((polled[i].revents & ~POLLOUT) != 0) HandleReplies(clients_[i], schedules_[i]);
+        clients_[i].Send();
       }
     }
     // The last request has its whole interval, or a short load would seem to exceed its rate.
@@ -336,21 +347,25 @@ class Load {
     const double now = SecondsSince(start_);
     if (started_ != 0 && (options_.rate == 0 ? now : due) >= options_.seconds) return kNever;
     if (now < due) return due;
-    ++started_;
     schedule.Start(now);
-    const Item item = MakeItem(options_, pool_, NextRank());
-    if (options_.mode == Mode::kCacheAside) {
-      client.Get(item);
-    } else {
-      client.Set(item, NextTtlSeconds());
+    uint64_t end = started_ + options_.batch;
+    if (options_.requests != 0) end = std::min(end, options_.requests);
+    for (; started_ < end; ++started_) {
+      const Item item = MakeItem(options_, pool_, NextRank());
+      if (options_.mode == Mode::kFill || options_.mode == Mode::kOverwrite) {
+        client.Set(item, NextTtlSeconds());
+      } else {
+        client.Get(item);
+      }
     }
+    client.Send();
     return kNever;
   }
 
   uint64_t NextRank() {
-    if (options_.mode == Mode::kFill) return options_.keys - 1 - (started_ - 1) % options_.keys;
-    if (options_.mode == Mode::kOverwrite) return NextRandom(random_) % options_.keys;
-    return zipf_.Rank(NextRandom(random_));
+    if (options_.mode == Mode::kFill) return options_.keys - 1 - started_ % options_.keys;
+    if (options_.mode == Mode::kCacheAside) return zipf_.Rank(NextRandom(random_));
+    return NextRandom(random_) % options_.keys;
   }
 
   // The TTL has its own generator, so that every server gets the same sequence of keys.
@@ -368,18 +383,24 @@ class Load {
     if (ready < 0 || (ready == 0 && next_due == kNever)) Die("the server stopped replying");
   }
 
+  void HandleReplies(Client& client, Schedule& schedule) {
+    disconnected_ = disconnected_ || !client.Receive();
+    for (Reply reply; !disconnected_ && (reply = client.TakeReply()) != Reply::kIncomplete;)
+      Handle(client, schedule, reply);
+  }
+
   void Handle(Client& client, Schedule& schedule, Reply reply) {
-    if (reply == Reply::kDisconnected) disconnected_ = true;
-    if (reply == Reply::kIncomplete || disconnected_) return;
     const bool is_first_command =
         reply == Reply::kHit || reply == Reply::kMiss || options_.mode != Mode::kCacheAside;
     waits_.Add(SecondsSince(client.sent_at()) + (is_first_command ? schedule.lag() : 0));
-    if (reply == Reply::kMiss) return client.Set(NextTtlSeconds());
+    if (reply == Reply::kMiss && options_.mode == Mode::kCacheAside)
+      return client.Set(client.item(), NextTtlSeconds());
     if (reply == Reply::kHit) ++hits_;
     if (reply == Reply::kStored) set_bytes_ += client.item().value_size();
     if (reply == Reply::kRefused && refused_++ == 0)
       std::fprintf(stderr, "%s\n", client.refusal().c_str());
     ++finished_;
+    if (!client.is_idle()) return;
     schedule.Finish(SecondsSince(start_));
     StartIfDue(client, schedule);
   }
@@ -421,13 +442,14 @@ Mode ParseMode(const std::string& word) {
   if (word == "cache-aside") return Mode::kCacheAside;
   if (word == "fill") return Mode::kFill;
   if (word == "overwrite") return Mode::kOverwrite;
-  Die("expected cache-aside, fill or overwrite, but got '" + word + "'");
+  if (word == "read") return Mode::kRead;
+  Die("expected cache-aside, fill, overwrite or read, but got '" + word + "'");
 }
 
 Options ParseOptions(int argc, char** argv) {
-  if (argc < 13 || argc > 15)
+  if (argc < 13 || argc > 16)
     Die("usage: PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS "
-        "SEED [RATE [MODE]]");
+        "SEED [RATE [MODE [BATCH]]]");
   const Options options{.port = Parse<uint16_t>(argv[1]),
                         .memcached = IsSecondChoice(argv[2], "resp", "memcached"),
                         .clients = Parse<size_t>(argv[3]),
@@ -441,9 +463,11 @@ Options ParseOptions(int argc, char** argv) {
                         .seconds = Parse<double>(argv[11]),
                         .seed = Parse<uint64_t>(argv[12]),
                         .rate = argc > 13 ? Parse<uint64_t>(argv[13]) : 0,
-                        .mode = argc > 14 ? ParseMode(argv[14]) : Mode::kCacheAside};
-  if (options.clients == 0 || options.keys == 0 || options.ttl_seconds == 0)
-    Die("CLIENTS, KEYS and TTL must be at least 1");
+                        .mode = argc > 14 ? ParseMode(argv[14]) : Mode::kCacheAside,
+                        .batch = argc > 15 ? Parse<size_t>(argv[15]) : 1};
+  if (options.clients == 0 || options.keys == 0 || options.ttl_seconds == 0 || options.batch == 0)
+    Die("CLIENTS, KEYS, TTL and BATCH must be at least 1");
+  if (options.rate != 0 && options.batch != 1) Die("a RATE needs a BATCH of 1");
   if (options.smallest_bytes < kSmallestValueBytes ||
       options.smallest_bytes > options.largest_bytes || options.largest_bytes > kPoolBytes / 2)
     Die("SMALLEST and LARGEST must be in order, and between 32 bytes and 8 MiB");

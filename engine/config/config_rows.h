@@ -373,6 +373,9 @@ inline constexpr ConfigRow kRows[] = {
     Enum("cold-compression", "", kColdCompressionNames, V(ColdCompression::kZstd), kImmutable,
          "How compactions compress the cold tier. `lz4` makes cold reads faster, and `zstd` takes "
          "less disk space. Files that were written with either can be read."),
+    Memory("cold-name-lists-from", "", 0, 16 << 20, kHidden | kImmutable,
+           "The size of the cold tier's tables from which their key names are also kept in small "
+           "lists. It exists for tests."),
     Memory("cold-scrub-rate", "", 0, 400 << 10, 0,
            "Bytes per second that the scrub reads to find damage in the cold tier and the "
            "checkpoints. 0 turns it off."),

@@ -359,6 +359,7 @@ void ColdTier::Add(commands::TierFields& fields) const {
   fields.emplace_back("cold_pieces_swept", kEventCounter, collector_.pieces_deleted());
   fields.emplace_back("cold_memory_bytes", kBytesGauge, tier.memory_bytes);
   fields.emplace_back("cold_disk_bytes", kBytesGauge, tier.disk_bytes);
+  fields.emplace_back("cold_name_list_bytes", kBytesGauge, tier.name_list_bytes);
   fields.emplace_back("cold_compacted_bytes", kBytesCounter, tier.compacted_bytes);
   fields.emplace_back("cold_filter_stops", kEventCounter, tier.filter_stops);
   fields.emplace_back("cold_filter_passes", kEventCounter, tier.filter_passes);

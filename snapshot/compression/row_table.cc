@@ -16,12 +16,14 @@ namespace {
 
 rocksdb::Options OptionsForNextRowTable(const RocksHandles& rocks, RowCompression& compression) {
   compression.Review();
-  return compression.Configured(OptionsForRows(rocks.landing));
+  return compression.Configured(OptionsForRows(rocks, rocks.landing));
 }
 
 }  // namespace
 
-rocksdb::Options OptionsForRows(rocksdb::Options options) {
+rocksdb::Options OptionsForRows(const RocksHandles& rocks, rocksdb::Options options) {
+  if (rocks.row_collectors != nullptr)
+    options.table_properties_collector_factories.push_back(rocks.row_collectors);
   const auto* shared = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
   HF_CHECK(shared != nullptr);
   rocksdb::BlockBasedTableOptions table = *shared;

@@ -24,7 +24,7 @@ inline constexpr size_t kRowBlockBytes = size_t{2} << 10;
 
 // Returns the options of the column family of rows, given those of the whole database. To write
 // tables, RowCompression has to complete them.
-rocksdb::Options OptionsForRows(rocksdb::Options options);
+rocksdb::Options OptionsForRows(const RocksHandles& rocks, rocksdb::Options options);
 
 class RowTableWriter {
  public:

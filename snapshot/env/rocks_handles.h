@@ -69,6 +69,8 @@ struct RocksHandles {
   std::unique_ptr<rocksdb::Env> env;
   rocksdb::Options options;
   rocksdb::Options landing;  // These options are for the files that land.
+  // They see the entries of each new table of rows. It is null in a database that is only read.
+  std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> row_collectors;
   std::shared_ptr<BackgroundErrors> errors;
   std::shared_ptr<TableCatalog> catalog;
   rocksdb::DB* db = nullptr;  // TierDatabase owns it. It is null until the database is open.

@@ -28,7 +28,9 @@ size_t IndexOfFamily(const std::string& name) {
 TableContents ContentsOfTable(size_t family, const rocksdb::TableProperties& properties) {
   constexpr uint64_t kSequenceBytes = 8;  // RocksDB counts these with each key.
   if (family == TableCatalog::kPieces) return {};
-  const uint64_t raw_bytes = properties.raw_key_size + properties.raw_value_size;
+  const uint64_t key_bytes =
+      properties.raw_key_size -
+      std::min(properties.raw_key_size, kSequenceBytes * properties.num_entries);
   const bool paged = properties.index_partitions != 0;
   const bool has_filters = HasFilters(static_cast<Family>(family));
   const uint64_t filter_bytes = has_filters ? properties.filter_size : 0;
@@ -36,7 +38,8 @@ TableContents ContentsOfTable(size_t family, const rocksdb::TableProperties& pro
   return {.entries = properties.num_entries,
           .deletions = properties.num_deletions,
           .filterable_entries = has_filters ? properties.num_entries : 0,
-          .raw_bytes = raw_bytes - std::min(raw_bytes, kSequenceBytes * properties.num_entries),
+          .raw_bytes = key_bytes + properties.raw_value_size,
+          .key_bytes = key_bytes,
           .index_bytes = properties.index_size,
           .resident_bytes =
               filter_bytes + (paged ? properties.top_level_index_size : properties.index_size),
@@ -57,6 +60,7 @@ void TableContents::Add(const TableContents& other) {
   deletions += other.deletions;
   filterable_entries += other.filterable_entries;
   raw_bytes += other.raw_bytes;
+  key_bytes += other.key_bytes;
   index_bytes += other.index_bytes;
   resident_bytes += other.resident_bytes;
   paged_tables += other.paged_tables;
@@ -70,6 +74,7 @@ void TableContents::Subtract(const TableContents& other) {
   deletions -= other.deletions;
   filterable_entries -= other.filterable_entries;
   raw_bytes -= other.raw_bytes;
+  key_bytes -= other.key_bytes;
   index_bytes -= other.index_bytes;
   resident_bytes -= other.resident_bytes;
   paged_tables -= other.paged_tables;

@@ -37,6 +37,7 @@ struct TableContents {
   uint64_t deletions = 0;           // They are among the entries.
   uint64_t filterable_entries = 0;  // Their column family has filters.
   uint64_t raw_bytes = 0;           // The keys and values have this size outside of a table.
+  uint64_t key_bytes = 0;           // The keys are this part of it.
   uint64_t index_bytes = 0;
   uint64_t resident_bytes = 0;  // The indexes and filters take this much memory while open.
   uint64_t paged_tables = 0;
@@ -89,6 +90,7 @@ class TableCatalog final : public rocksdb::EventListener {
   uint64_t ReaderBytes() const HF_EXCLUDES(cache_mutex_);
   // It grows whenever a table begins or ceases to be in use.
   uint64_t Version() const;
+  uint64_t VersionOf(size_t family) const;
 
   // These three also cover the files that are not in use yet, or not any more.
   uint64_t BytesOfFiles() const HF_EXCLUDES(files_mutex_);
@@ -122,7 +124,6 @@ class TableCatalog final : public rocksdb::EventListener {
   };
 
   uint64_t Property(size_t family, const std::string& name) const;
-  uint64_t VersionOf(size_t family) const;
   List ListFamily(Family family) const HF_EXCLUDES(files_mutex_);
   void AddFile(uint64_t number, const File& file) HF_REQUIRES(files_mutex_);
 

@@ -233,7 +233,7 @@ Status EmptyTierDirectory(rocksdb::FileSystem& disk, const std::string& director
   HF_TRY_STATUS(FromRocks(disk.GetChildren(directory, options, &names, nullptr),
                           fmt::format("listing {}", directory)));
   for (const std::string& name : names) {
-    if (name == kScrubOrderFile) continue;
+    if (name == kScrubOrderFile || name.ends_with(kNameListEnding)) continue;
     const std::string path = fmt::format("{}/{}", directory, name);
     bool is_directory = false;
     if (disk.IsDirectory(path, options, &is_directory, nullptr).ok() && is_directory) continue;

@@ -24,9 +24,11 @@ std::unique_ptr<rocksdb::Env> TierEnv(const std::shared_ptr<rocksdb::FileSystem>
 
 // Stored on disk. TableScrub keeps its progress in this file of the tier's directory.
 inline constexpr char kScrubOrderFile[] = "SCRUB";
+// Stored on disk. The files of NameLists have this ending.
+inline constexpr char kNameListEnding[] = ".names";
 
 // Makes the directory, or removes the files that lie there, also notes: 0.1.0 kept them on the
-// disk. Only the file of the scrub stays.
+// disk. Only the file of the scrub and the name lists stay.
 Status EmptyTierDirectory(rocksdb::FileSystem& disk, const std::string& directory);
 
 // Puts into an empty tier what a checkpoint has of RocksDB's.

@@ -48,6 +48,8 @@ struct LiveTierOptions {
   uint64_t memory_limit = 0;  // The store's limit in bytes at the start, or 0 if it has none.
   // A large tier starts as if LiveTier::SetRangeBytes had been called with it.
   uint64_t range_bytes = 0;
+  // The tables of rows get name lists once they take so much.
+  uint64_t least_listed_bytes = uint64_t{16} << 20;
   // The spill log is flushed after this time without a landing.
   std::chrono::milliseconds spill_idle_time{1000};
   // It is called by Land, by AnswerProbes and by a thread of the tier. It may take shard locks.
@@ -112,6 +114,7 @@ struct LiveTierFigures {
   SpillLogFigures spill_log;  // The next two include its bytes.
   uint64_t memory_bytes = 0;  // It covers filters, indexes and memtables.
   uint64_t disk_bytes = 0;
+  uint64_t name_list_bytes = 0;     // They are a part of `disk_bytes`.
   uint64_t newest_files = 0;        // They are not compacted yet, so a read may search each.
   uint64_t compacted_bytes = 0;     // Compactions have written so much in total.
   uint64_t filter_passes = 0;       // A filter let so many lookups through.
@@ -123,7 +126,7 @@ struct LiveTierFigures {
   uint64_t faults = 0;  // See memtable/tree/page_tree.h.
 };
 
-// The sizes of the tables that the tier uses, and of its spill log.
+// The sizes of the tables that the tier uses, of their name lists, and of the spill log.
 struct LiveTierLayout {
   uint64_t bytes = 0;
   uint64_t unmerged_bytes = 0;    // This part has not reached the bottom level.
@@ -133,7 +136,8 @@ struct LiveTierLayout {
   uint64_t long_value_bytes = 0;  // This part of `bytes` lies in `chunks`.
   uint64_t erased_long_value_bytes = 0;  // About so much of those is dead.
   uint64_t spill_bytes = 0;
-  uint64_t row_bytes = 0;      // This is the size of the tables of rows.
+  uint64_t name_list_bytes = 0;
+  uint64_t row_bytes = 0;      // This is the size of the tables of rows, with their name lists.
   uint64_t raw_row_bytes = 0;  // Their keys and values have this size outside of a table.
   uint64_t bottom_rows = 0;    // The bottom level has no more than one row for each key.
   uint64_t newest_bytes = 0;   // This is the largest level 0 of any column family.

@@ -15,6 +15,7 @@
 #include "snapshot/env/cached_reads.h"
 #include "snapshot/env/rocks_checkpoint.h"
 #include "snapshot/env/table_catalog.h"
+#include "snapshot/names/name_lists.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/repair/table_repairs.h"
@@ -329,6 +330,7 @@ uint64_t LiveTier::ValuesReleased() const { return database_->pieces->Releases()
 void LiveTier::CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys) {
   database_->table_sizing->Update();
   database_->open_files->Rebalance();
+  database_->name_lists->Review(database_->damage.version() != 0);
   database_->row_compression->SetBytesOutsideRows(
       database_->catalog->DiskBytes(TableCatalog::kPieces) + database_->DiskBytes(kChunks));
   bool rewrites_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
@@ -358,6 +360,8 @@ void LiveTier::Cancel() {
   database_->piece_family->Cancel();
   database_->limiter->LetGo();
 }
+
+void LiveTier::SetNameListBudget(uint64_t bytes) { database_->name_lists->SetBudget(bytes); }
 
 void LiveTier::SetTableBytes(uint64_t bytes) { database_->table_sizing->SetLimitedBytes(bytes); }
 
@@ -404,6 +408,9 @@ LiveTierLayout LiveTier::Layout() const {
   // The files include the tables that the running compactions have finished.
   const uint64_t needed_bytes = layout.bytes - layout.spill_bytes + layout.compacting_bytes;
   layout.obsolete_bytes = file_bytes - std::min(file_bytes, needed_bytes);
+  layout.name_list_bytes = database_->name_lists->disk_bytes();
+  layout.bytes += layout.name_list_bytes;
+  layout.row_bytes += layout.name_list_bytes;
   HF_CHECK(layout.unmerged_bytes <= layout.bytes);
   return layout;
 }
@@ -426,8 +433,9 @@ LiveTierFigures LiveTier::Figures() const {
   LiveTierFigures figures;
   figures.spill_log = database_->spill->Figures();
   figures.memory_bytes = figures.spill_log.memory_bytes;
-  figures.disk_bytes = figures.spill_log.disk_bytes;
-  figures.memory_bytes += database_->catalog->ReaderBytes();
+  figures.name_list_bytes = database_->name_lists->disk_bytes();
+  figures.disk_bytes = figures.spill_log.disk_bytes + figures.name_list_bytes;
+  figures.memory_bytes += database_->catalog->ReaderBytes() + database_->name_lists->memory_bytes();
   for (size_t family = 0; family <= TableCatalog::kPieces; ++family)
     figures.disk_bytes += database_->catalog->DiskBytes(family);
   figures.memory_bytes += database_->notes->MemoryBytes() + database_->garbage->MemoryBytes();

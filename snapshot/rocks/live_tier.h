@@ -159,7 +159,7 @@ class LiveTier {
   // Where what was dropped and freed takes more room than may be stale, what is left is written
   // again, by a thread of the tier's; `needs_room`: be it little. Not if there is no room for that.
   // When the tier has become idle, it also compacts if it has many more rows than `count_keys`
-  // says. It also adapts the size of new tables and the shares of open files to the tier.
+  // says. It also adapts the size of new tables, the shares of open files and the name lists.
   void CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys = nullptr);
   // Writes all rows again, so that what was erased takes no room any more. Beside everything else;
   // as long as that takes, or until Cancel, which is for good.
@@ -171,6 +171,8 @@ class LiveTier {
   // Turns the automatic compactions off, because a disk limit is near. The caller then has to run a
   // RangeCleaner with ranges of about this size. 0 turns them on again.
   void SetRangeBytes(uint64_t bytes);
+  // CompactDead removes the name lists if they need more of the disk.
+  void SetNameListBudget(uint64_t bytes);
   // What compactions may write; 0: no limit, as at first. Landings do not count.
   void SetCompactionRate(uint64_t bytes_per_s);
   // While this is set, writers may be waiting behind any landing, so none runs at a low priority.

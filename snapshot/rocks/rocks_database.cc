@@ -25,6 +25,7 @@
 #include "snapshot/env/table_files.h"
 #include "snapshot/env/tier_files.h"
 #include "snapshot/format/opened_database.h"
+#include "snapshot/names/name_lists.h"
 #include "snapshot/pieces/chunk_tree.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
@@ -181,7 +182,7 @@ std::unique_ptr<TableRepairs> TierDatabase::NewRepairs(
 std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const char* name : kFamilyNames) descriptors.emplace_back(name, options);
-  rocksdb::Options rows = OptionsForRows(options);
+  rocksdb::Options rows = OptionsForRows(*this, options);
   if (row_compression != nullptr) rows = row_compression->Configured(std::move(rows));
   descriptors[kRows].options = rocksdb::ColumnFamilyOptions(rows);
   for (size_t which = 0; which < kFamilies; ++which) {
@@ -274,6 +275,9 @@ Status TierDatabase::PrepareOpening(const LiveTierOptions& tier_options) {
   options.rate_limiter = limiter;
   options.sst_partitioner_factory = splitter;
   options.listeners = {LowersCompactions(), free_space, errors, row_compression, catalog};
+  name_lists = std::make_shared<NameLists>(*this, *codec, tier_options.least_listed_bytes);
+  row_collectors = name_lists->Collectors();
+  options.listeners.push_back(name_lists);
   options.listeners.push_back(repairs->Listener());
   options.listeners.push_back(repairs->SpareFilterListener());
   piece_family = std::make_unique<PieceFamily>(
@@ -289,6 +293,7 @@ Status TierDatabase::PrepareOpening(const LiveTierOptions& tier_options) {
 Status TierDatabase::FinishOpening(const LiveTierOptions& tier_options) {
   HF_CHECK(db != nullptr && piece_family->handle() != nullptr);
   catalog->ReadProperties();
+  name_lists->Open();
   repairs->LoadSpareFilters();
   row_compression->Attach(*db, family(kRows));
   full_compaction = std::make_unique<FullCompaction>(*db, families);
@@ -407,6 +412,7 @@ TierDatabase::TierDatabase() { catalog = std::make_shared<TableCatalog>(); }
 TierDatabase::~TierDatabase() {
   if (db == nullptr) return;
   open_files.reset();
+  if (name_lists != nullptr) name_lists->Stop();
   spill.reset();
   if (pieces != nullptr) pieces->Close();
   if (limiter != nullptr) limiter->LetGo();

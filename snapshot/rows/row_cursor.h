@@ -9,12 +9,14 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "holdfast/result.h"
 #include "snapshot/format/cold_key.h"
 #include "snapshot/format/cold_row.h"
+#include "snapshot/names/name_view.h"
 #include "snapshot/rows/row_store.h"
 #include "snapshot/rows/spill_merge.h"
 
@@ -22,10 +24,15 @@ namespace holdfast::snapshot {
 
 class RowCursor {
  public:
+  enum class Reads : uint8_t {
+    kRows,
+    kCachedRows,  // It fails where it would have to wait for a table.
+    kHeaders,     // It reads name lists where it can. Only Seek, Next and Header may be used.
+  };
+
   // The cursor ends before the order `end` of `last_space`. It is not valid before Seek.
-  // With `only_cached`, it fails where it would have to wait for a table.
   RowCursor(const RowStore& rows, SpaceId last_space, memtable::KeyOrder end,
-            bool only_cached = false);
+            Reads reads = Reads::kRows);
   RowCursor(const RowCursor&) = delete;
   RowCursor& operator=(const RowCursor&) = delete;
 
@@ -36,17 +43,20 @@ class RowCursor {
   bool Valid() const { return at_ != At::kEnd; }
   // `doing` begins the message of an error.
   Status Finish(std::string_view doing) const;
-  // Returns true if the cursor has failed because of `only_cached`.
-  bool HasMissed() const { return stored_->status().IsTimedOut(); }
+  // Returns true if the cursor has failed because of kCachedRows.
+  bool HasMissed() const { return stored_ != nullptr && stored_->status().IsTimedOut(); }
 
   // These results refer to the cursor until it moves.
   std::string_view place() const;
   Result<ColdKey> Key() const;
   Result<ColdRow> Row();
-  Result<ColdRow> Header();         // The payload of this result must not be used.
-  std::string_view Stored() const;  // These are the row's bytes, which may be compressed.
+  Result<ColdRow> Header();  // The payload of this result must not be used.
+  uint64_t StoredBytes() const;
 
  private:
+  std::string_view Stored() const;  // These are the row's bytes, which may be compressed.
+  std::optional<std::string_view> StoredPlace();
+  void NextStored() { listed_ ? listed_->Next() : stored_->Next(); }
   void Settle();
 
   const RowStore& rows_;
@@ -54,7 +64,10 @@ class RowCursor {
   rocksdb::Slice bound_;  // The iterator looks at it anew in each seek.
   // The view is taken before the iterator, so a generation that is flushed in between is in both.
   const std::shared_ptr<const SpillView> view_;
-  const std::unique_ptr<rocksdb::Iterator> stored_;
+  const std::shared_ptr<const NameView> lists_;
+  // The cursor reads the tables through one of these two.
+  std::optional<NameCursor> listed_;
+  std::unique_ptr<rocksdb::Iterator> stored_;
   SpillMerge spilled_;
   enum class At : uint8_t { kEnd, kStored, kSpilled };
   At at_ = At::kEnd;

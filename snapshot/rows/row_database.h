@@ -1,5 +1,5 @@
 // The part of the tier's database that reads and writes rows: RocksDB, the spill log in front of
-// it, the codec and the ledger of damage.
+// it, the name lists, the codec and the ledger of damage.
 //
 // TierDatabase extends it, and sets the members when it opens the tier. Any thread may use them. It
 // is private to snapshot/.
@@ -15,6 +15,7 @@
 namespace holdfast::snapshot {
 
 class IndexMemory;
+class NameLists;
 class SpillLog;
 
 // These decide how rows and their tables are encoded. RocksDB's options and threads refer to them.
@@ -28,6 +29,7 @@ struct RowEncoding {
 struct RowDatabase : RowEncoding, RocksHandles {
   // It is null in a database that is only read. TierDatabase destroys it before all else.
   std::unique_ptr<SpillLog> spill;
+  std::shared_ptr<NameLists> name_lists;  // It is null in a database that is only read.
   DamageLedger damage;
 };
 

@@ -62,7 +62,7 @@ class RowsAtOrders {
   // other, the cursor steps over the rows in between. Returns the index of the first order that
   // is left.
   Result<size_t> ReadWhileCached(KeyOrder near) {
-    RowCursor cursor(rows_, space_, orders_.back() + 1, /*only_cached=*/true);
+    RowCursor cursor(rows_, space_, orders_.back() + 1, RowCursor::Reads::kCachedRows);
     cursor.Seek(space_, orders_.front());
     for (size_t i = 0; i < orders_.size() && wants_more_; ++i) {
       const KeyOrder wanted = orders_[i];
@@ -84,8 +84,10 @@ class RowsAtOrders {
   // An iterator may repeat its last miss without reading again, so each round needs a new one.
   bool SeekAndShow(size_t index, bool only_cached) {
     if (!status_ || !wants_more_) return true;
-    if (!cursor_ || !only_cached || index <= last_index_)
-      cursor_.emplace(rows_, space_, orders_[index] + 1, only_cached);
+    if (!cursor_ || !only_cached || index <= last_index_) {
+      cursor_.emplace(rows_, space_, orders_[index] + 1,
+                      only_cached ? RowCursor::Reads::kCachedRows : RowCursor::Reads::kRows);
+    }
     last_index_ = only_cached ? index : SIZE_MAX;
     cursor_->SeekOnly(space_, orders_[index]);
     status_ = Show(*cursor_, index);
@@ -136,7 +138,7 @@ template <typename Take>
 Result<KeyOrder> VisitHeaders(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,
                               size_t enough, const Take& take) {
   HF_CHECK(from <= end && end <= memtable::kOrderEnd);
-  RowCursor cursor(rows, space, end);
+  RowCursor cursor(rows, space, end, RowCursor::Reads::kHeaders);
   KeyOrder last = from;
   size_t taken = 0;
   for (cursor.Seek(space, from); cursor.Valid(); cursor.Next()) {
@@ -168,7 +170,7 @@ Result<KeyOrder> ListRowSizes(
     const std::function<void(const ColdKey&, const ColdHeader&, uint64_t row_bytes)>& take) {
   return VisitHeaders(rows, space, from, end, enough,
                       [&](const ColdKey& key, const ColdHeader& header, const RowCursor& cursor) {
-                        take(key, header, cursor.place().size() + cursor.Stored().size());
+                        take(key, header, cursor.place().size() + cursor.StoredBytes());
                       });
 }
 

@@ -13,6 +13,7 @@
 #include "snapshot/env/read_batch.h"
 #include "snapshot/format/column_families.h"
 #include "snapshot/format/rocks_conversions.h"
+#include "snapshot/names/name_lists.h"
 #include "snapshot/rows/row_database.h"
 #include "snapshot/rows/spill_log.h"
 
@@ -33,6 +34,12 @@ Error WithKey(Error error, const ColdKey& key) {
 
 std::shared_ptr<const SpillView> RowStore::Spilled() const {
   return database_.spill != nullptr ? database_.spill->View() : nullptr;
+}
+
+// D2: the ledger changes before a repair changes a table.
+std::shared_ptr<const NameView> RowStore::Listed() const {
+  if (database_.name_lists == nullptr || database_.damage.version() != 0) return nullptr;
+  return database_.name_lists->View();
 }
 
 KeyLookups RowStore::LookUpStored(std::span<const rocksdb::Slice> places, bool only_cached) const {

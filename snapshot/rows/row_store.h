@@ -23,6 +23,7 @@ class Slice;
 namespace holdfast::snapshot {
 
 class KeyLookups;
+struct NameView;
 struct RowDatabase;
 struct SpillView;
 
@@ -39,6 +40,8 @@ class RowStore {
 
   // Returns null if RocksDB has all rows.
   std::shared_ptr<const SpillView> Spilled() const;
+  // Returns null if the tables have no name lists that can be used. Call it after Spilled.
+  std::shared_ptr<const NameView> Listed() const;
 
   // Looks the places up in RocksDB alone.
   KeyLookups LookUpStored(std::span<const rocksdb::Slice> places, bool only_cached) const;

@@ -1,11 +1,15 @@
 #include "snapshot/rows/spill_probes.h"
 
+#include <algorithm>
+#include <numeric>
 #include <vector>
 
 #include "holdfast/check.h"
 #include "snapshot/env/key_lookups.h"
 #include "snapshot/env/read_batch.h"
 #include "snapshot/format/rocks_conversions.h"
+#include "snapshot/names/listed_row.h"
+#include "snapshot/names/name_lists.h"
 #include "snapshot/rows/row_database.h"
 #include "snapshot/rows/row_store.h"
 #include "snapshot/rows/spill_merge.h"
@@ -90,22 +94,59 @@ Status SpillProbes::AnswerOpen(const SpillView::Entry& entry) {
 Status SpillProbes::Ask(std::span<const std::string> places, std::span<const uint32_t> tags,
                         ProbeTally& tally) {
   HF_CHECK(places.size() == tags.size() && places.size() <= ReadBatch::kMostItems);
-  const std::vector<rocksdb::Slice> keys(places.begin(), places.end());
+  const std::vector<size_t> open = HF_TRY(AskLists(places, tags, tally));
+  std::vector<rocksdb::Slice> keys(open.size());
+  std::ranges::transform(open, keys.begin(), [&](size_t i) { return ToSlice(places[i]); });
   const KeyLookups rows = RowStore(database_).LookUpStored(keys, /*only_cached=*/false);
   std::string scratch;
-  const auto header_of = [&](size_t i) -> Result<std::optional<ColdHeader>> {
-    if (rows.status(i).IsNotFound() || database_.damage.MayShowOlderRow(places[i]))
+  const auto header_of = [&](size_t at) -> Result<std::optional<ColdHeader>> {
+    if (rows.status(at).IsNotFound() || database_.damage.MayShowOlderRow(places[open[at]]))
       return std::nullopt;
-    HF_TRY_STATUS(FromRocks(rows.status(i), "reading a cold key"));
-    return HF_TRY(database_.codec->DecodeHeader(ToView(rows.value(i)), scratch)).header;
+    HF_TRY_STATUS(FromRocks(rows.status(at), "reading a cold key"));
+    return HF_TRY(database_.codec->DecodeHeader(ToView(rows.value(at)), scratch)).header;
   };
-  for (size_t i = 0; i < places.size(); ++i) {
-    const auto header = header_of(i);
+  for (size_t at = 0; at < open.size(); ++at) {
+    const size_t i = open[at];
+    const auto header = header_of(at);
     if (!header && !GivesUp(header.error())) return std::unexpected(header.error());
     if (!header) database_.damage.Recount({.first = places[i], .last = places[i]});
     tally.Add(HF_TRY(KeyAtPlace(places[i])).space, tags[i], header.value_or(std::nullopt));
   }
   return {};
+}
+
+// The filters show without a read that a key is new. They are skipped while most keys would pass.
+Result<std::vector<size_t>> SpillProbes::AskLists(std::span<const std::string> places,
+                                                  std::span<const uint32_t> tags,
+                                                  ProbeTally& tally) {
+  const std::shared_ptr<const NameView> lists = RowStore(database_).Listed();
+  std::vector<size_t> askers(places.size());
+  std::iota(askers.begin(), askers.end(), size_t{0});
+  if (lists == nullptr) return askers;
+  rocksdb::ReadOptions without_reads;
+  without_reads.read_tier = rocksdb::kBlockCacheTier;
+  std::erase_if(askers, [&](size_t i) {
+    rocksdb::PinnableSlice none;
+    return !finds_most_ &&
+           database_.db->Get(without_reads, database_.family(kRows), places[i], &none).IsNotFound();
+  });
+  std::vector<std::string_view> asked(askers.size());
+  std::ranges::transform(askers, asked.begin(),
+                         [&](size_t i) { return std::string_view(places[i]); });
+  std::vector<std::optional<ColdHeader>> headers(places.size());
+  size_t found = 0;
+  std::vector<size_t> open = lists->Find(asked, [&](size_t at, std::string_view row) {
+    if (!row.empty()) headers[askers[at]] = ParseListedRow(row).row.header;
+    ++found;
+  });
+  finds_most_ = found > places.size() / 2;
+  if (!open.empty()) database_.name_lists->NoteMissing();
+  for (size_t& at : open) at = askers[at];
+  for (size_t i = 0; i < places.size(); ++i) {
+    if (!std::ranges::binary_search(open, i))
+      tally.Add(HF_TRY(KeyAtPlace(places[i])).space, tags[i], headers[i]);
+  }
+  return open;
 }
 
 // A row that is damaged or stays unreadable is taken to be absent. A key that is counted twice does

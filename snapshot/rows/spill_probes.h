@@ -1,8 +1,9 @@
 // Answers the probes of the spill log: whether a key had a row before it was written blindly.
 //
 // If the log has an earlier row of the key, that row gives the answer when the new one is appended.
-// All other probes stay open, and RocksDB answers them later, many at a time and in key order. That
-// happens before their generation is ingested, so RocksDB still has the state before the write.
+// All other probes stay open, and are answered later, many at a time and in key order. The name
+// lists answer what they can, and RocksDB the rest. That happens before their generation is
+// ingested, so the tables still have the state before the write.
 //
 // The SpillLog owns it. Any thread may call it. Each probe is reported exactly once, except that
 // those of dropped spaces may not be. It is private to snapshot/.
@@ -59,6 +60,10 @@ class SpillProbes {
  private:
   Status Ask(std::span<const std::string> places, std::span<const uint32_t> tags, ProbeTally& tally)
       HF_REQUIRES(mutex_);
+  // Returns the indexes of the probes that are still open.
+  Result<std::vector<size_t>> AskLists(std::span<const std::string> places,
+                                       std::span<const uint32_t> tags, ProbeTally& tally)
+      HF_REQUIRES(mutex_);
   bool GivesUp(const Error& error) HF_REQUIRES(mutex_);
 
   RowDatabase& database_;
@@ -69,6 +74,7 @@ class SpillProbes {
   // All probes before this segment of this generation have been reported.
   uint64_t generation_ HF_GUARDED_BY(mutex_) = 0;
   size_t segment_ HF_GUARDED_BY(mutex_) = 0;
+  bool finds_most_ HF_GUARDED_BY(mutex_) = false;  // Most keys of the last probes had a row.
   std::optional<std::chrono::steady_clock::time_point> failing_since_ HF_GUARDED_BY(mutex_);
 };
 

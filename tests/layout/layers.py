@@ -52,8 +52,8 @@ LAYERS = (
         "snapshot",
         (PUBLIC, "memtable", "aof"),
         parts=(
-            "format", "env", "compression", "pieces", "sstable", "rows", "compaction", "rocks",
-            "repair", "rdb", "checkpoint",
+            "format", "env", "compression", "pieces", "sstable", "names", "rows", "compaction",
+            "rocks", "repair", "rdb", "checkpoint",
         ),
     ),  # fmt: skip
     Layer(SUPPORT, (PUBLIC,)),

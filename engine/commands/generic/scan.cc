@@ -41,6 +41,11 @@ NamesWalk WalkFrom(CommandContext& ctx, KeyOrder from, keyspace::ExpiredKeys* ex
           from};
 }
 
+// Each step in the tier begins with seeks, which read a block of every sorted run.
+size_t KeysPerStep(const CommandContext& ctx) {
+  return ctx.may_wait && ctx.services.keyspace->cold_store() != nullptr ? 8 * kSlice : kSlice;
+}
+
 // False: the walk cannot go on; the reply has been made, or shall be made by a thread that can.
 template <typename Visit>
 bool Step(CommandContext& ctx, NamesWalk& walk, size_t keys, const Visit& visit) {
@@ -103,11 +108,8 @@ void Keys(CommandContext& ctx) {
     if (pattern == "*" || GlobMatch(pattern, name)) names.Add(name);
   };
   NamesWalk walk = WalkFrom(ctx, 0, nullptr);  // As in Redis, KEYS deletes nothing.
-  // Each step in the tier begins with seeks, which read a block of every sorted run.
-  constexpr size_t kSliceWithTier = 8 * kSlice;
-  const bool reads_tier = ctx.may_wait && ctx.services.keyspace->cold_store() != nullptr;
   while (!walk.AtEnd()) {
-    if (!Step(ctx, walk, reads_tier ? kSliceWithTier : kSlice, collect)) return;
+    if (!Step(ctx, walk, KeysPerStep(ctx), collect)) return;
     if (!names.Reserve(ctx)) return;
   }
   names.Reply(ctx.reply);
@@ -129,7 +131,8 @@ void Scan(CommandContext& ctx) {
                ctx.access.expired_keys());
   const auto count = static_cast<uint64_t>(options->count);
   while (!walk.AtEnd() && walk.passed() < count) {
-    if (!Step(ctx, walk, std::min<uint64_t>(count - walk.passed(), kSlice), collect)) return;
+    if (!Step(ctx, walk, std::min<uint64_t>(count - walk.passed(), KeysPerStep(ctx)), collect))
+      return;
     if (!names.Reserve(ctx)) return;
   }
   const auto next = walk.AtEnd() ? 0 : static_cast<int64_t>(keyspace::CursorOf(walk.next()));

@@ -345,13 +345,15 @@ Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
   const auto codec = core_.config().Enum<config::ColdCompression>("cold-compression");
   const int64_t memory_limit = core_.config().Integer("maxmemory");  // A percentage is negative.
   auto opened = ColdTier::Open(
-      core_, {.directory = TierDirectory(),
-              .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
-              .open_tables = MaxOpenTables(core_.config()),
-              .zstd = codec == config::ColdCompression::kZstd,
-              .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0)),
-              .range_bytes = FirstRangeBytes(core_.config(), LogDirectory()),
-              .repairs_tables = borrows_checkpoint_});
+      core_,
+      {.directory = TierDirectory(),
+       .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
+       .open_tables = MaxOpenTables(core_.config()),
+       .zstd = codec == config::ColdCompression::kZstd,
+       .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0)),
+       .range_bytes = FirstRangeBytes(core_.config(), LogDirectory()),
+       .least_listed_bytes = static_cast<uint64_t>(core_.config().Integer("cold-name-lists-from")),
+       .repairs_tables = borrows_checkpoint_});
   std::unique_ptr<ColdTier> tier =
       HF_TRY(core_.failures().Note(std::move(opened), FailureCause::kDamagedCheckpoint));
   core_.keyspace().AttachColdStore(*tier);

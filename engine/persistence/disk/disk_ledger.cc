@@ -259,6 +259,14 @@ uint64_t DiskLedger::ForHistory() const {
   return in_.max_disk != 0 ? unused : std::min(usage.free / 10, unused);
 }
 
+// The lists are gone long before they could cost a write. A cache pays for small ones with keys.
+uint64_t DiskLedger::ForNameLists() const {
+  if (!HasLimit()) return DiskUsage::kUnlimited;
+  if (!in_.can_reclaim || LacksVolume()) return 0;
+  const uint64_t unused = ExcessOver(LeastLiveBytes(), in_.usage.tier - in_.usage.name_lists);
+  return std::max(unused, Evicts() ? limit_ / 20 : 0);
+}
+
 // Other files lower the limit. A cache keeps all keys up to three quarters of it, but its files may
 // still exceed a `max-disk` that was lowered.
 uint64_t DiskLedger::ForOtherFiles() const {

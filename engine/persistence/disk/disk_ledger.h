@@ -96,6 +96,7 @@ class DiskLedger {
   uint64_t ForPreallocation() const { return limit_ / 128; }
   uint64_t ForUseRecord() const;
   uint64_t ForHistory() const;
+  uint64_t ForNameLists() const;
   // RDB files, backups and a replica's stream may take so much before they cost keys or writes.
   uint64_t ForOtherFiles() const;
 

@@ -204,6 +204,7 @@ void DiskLimit::Follow() {
       usage.tier,
       ledger.HasLimit() && ledger.drops() ? std::optional(ledger.LeastLiveBytes()) : std::nullopt);
   if (aof::LogFront* log = core_.log().active()) log->BoundPreallocation(ledger.ForPreallocation());
+  tier_->live_tier().SetNameListBudget(ledger.ForNameLists());
   tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);
   if (!stop_) tier_->SetCompactionRate(CompactionRate(core_.config(), tier_->HoldsWriters()));
   const uint64_t room = refuses ? 0 : ledger.ExpectedFreeBytes();

@@ -55,6 +55,7 @@ void AddTierLayout(DiskUsage& usage, const snapshot::LiveTierLayout& layout) {
   usage.tier = layout.bytes;
   usage.unmerged = layout.unmerged_bytes;
   usage.spilled = layout.spill_bytes;
+  usage.name_lists = layout.name_list_bytes;
   usage.newest = layout.newest_bytes;
   usage.compacting = layout.compacting_bytes;
   usage.obsolete = layout.obsolete_bytes;

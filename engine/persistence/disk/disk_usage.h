@@ -31,6 +31,7 @@ struct DiskUsage {
 
   uint64_t pending = 0;        // The next snapshot or log rewrite writes about so much.
   uint64_t spilled = 0;        // This part of `tier` is the spill log, which a flush copies.
+  uint64_t name_lists = 0;     // This part of `tier` is only a cache.
   uint64_t compacting = 0;     // The running compactions write at most so much.
   uint64_t obsolete = 0;       // This part of `total` is tables that RocksDB has yet to remove.
   uint64_t largest_table = 0;  // This is the size of the largest table of the live tier.

@@ -74,6 +74,7 @@ AT_START = {
     "io-threads": (1, 2, 0, 4),
     "cold-compression": ("zstd", "lz4"),
     "cold-read-threads": (0, 0, 1, 4),
+    "cold-name-lists-from": (0, 0, 16 * MB),
     "aof-ring-size": (0, 0, 0, 256 << 10),
 }
 
@@ -84,7 +85,7 @@ FIXED = {"busy-reply-threshold": 3_600_000, "enable-debug-command": "yes"}
 NO_TIER = {"eviction-action": "drop", "maxmemory": 0, "appendonly": "yes", "max-disk": 0}
 
 # With --released, the test leaves these out, because the last release does not have them.
-UNRELEASED = ()
+UNRELEASED = ("cold-name-lists-from",)
 
 
 def as_released(settings):

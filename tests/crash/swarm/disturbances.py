@@ -5,7 +5,9 @@ second half afterwards, unless the round ends in a kill. A round has at most one
 """
 
 import contextlib
+import glob
 import json
+import os
 import random
 import shutil
 import threading
@@ -230,6 +232,27 @@ def scrape_metrics(round_):
             stop.set()
     if scraper:
         scraper.result()
+
+
+@disturbance("name lists")
+def spoil_name_lists(round_):
+    """The lists are only a cache, so none of this may change a reply."""
+    lists = sorted(glob.glob(os.path.join(round_.life.folder, "**", "*.names"), recursive=True))
+    rng = random.Random(round_.rng.random())
+    for path in rng.sample(lists, rng.randint(0, len(lists))):
+        with contextlib.suppress(FileNotFoundError):
+            how = rng.choice(("delete", "damage", "truncate", "replace"))
+            if how == "delete":
+                os.remove(path)
+            elif how == "replace":
+                os.replace(rng.choice(lists), path)
+            else:
+                with open(path, "r+b") as file:
+                    file.seek(rng.randint(0, os.fstat(file.fileno()).st_size))
+                    file.write(b"\xff\x00")
+                    if how == "truncate":
+                        file.truncate()
+    yield
 
 
 @disturbance("pause")

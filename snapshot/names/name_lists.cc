@@ -96,15 +96,15 @@ std::optional<std::string> NameLists::PathOfList(const std::string& table,
   const std::string path = fmt::format("{}/{}", rocks_.directory, table);
   struct stat file = {};
   if (::stat(path.c_str(), &file) != 0) return std::nullopt;
-  return fmt::format("{}-{:x}-{:x}-{:x}-{:x}-{:x}{}", path.substr(0, path.rfind('.')), file.st_ino, file.st_size,
-                     file.st_mtim.tv_sec, file.st_mtim.tv_nsec, NameList::ChecksumOf(index),
-                     kNameListEnding);
+  return fmt::format("{}-{:x}-{:x}-{:x}-{:x}-{:x}{}", path.substr(0, path.rfind('.')), file.st_ino,
+                     file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec,
+                     NameList::ChecksumOf(index), kNameListEnding);
 }
 
 // Until the store has measured its disk, the lists must leave room for the replay of the log.
 void NameLists::Open() {
   uint64_t free_bytes = 0;
-  if (rocks_.env->GetFreeSpace(rocks_.directory, &free_bytes).ok()) SetBudget(free_bytes / 4);
+  if (rocks_.env->GetFreeSpace(rocks_.directory, &free_bytes).ok()) SetBudget(free_bytes);
   std::vector<std::string> names;
   rocks_.env->GetChildren(rocks_.directory, &names).PermitUncheckedError();
   {

@@ -262,7 +262,7 @@ uint64_t DiskLedger::ForHistory() const {
 // The lists are gone long before they could cost a write. A cache pays for small ones with keys.
 uint64_t DiskLedger::ForNameLists() const {
   if (!HasLimit()) return DiskUsage::kUnlimited;
-  if (!in_.can_reclaim || LacksVolume()) return 0;
+  if (LacksVolume()) return 0;
   const uint64_t unused = ExcessOver(LeastLiveBytes(), in_.usage.tier - in_.usage.name_lists);
   return std::max(unused, Evicts() ? limit_ / 20 : 0);
 }

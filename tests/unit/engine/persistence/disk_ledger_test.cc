@@ -349,8 +349,6 @@ TEST(DiskLedger, NameListsCostADatabaseNoWriteAndACacheFewKeys) {
   Inputs database = Database(500, 0, 0);
   database.usage.name_lists = 20 * kPart;
   EXPECT_EQ(DiskLedger(database).ForNameLists(), 270 * kPart);
-  database.can_reclaim = false;
-  EXPECT_EQ(DiskLedger(database).ForNameLists(), 0U);
   EXPECT_EQ(DiskLedger(Database(750, 0, 0)).ForNameLists(), 0U);
   EXPECT_EQ(DiskLedger(Cache(900, 0)).ForNameLists(), 50 * kPart);
   EXPECT_EQ(DiskLedger(OnVolume(1000, 0, /*drops=*/true)).ForNameLists(), 0U);

@@ -143,6 +143,21 @@ def case_another_program_under_the_same_quota(binary, folder):
         store.expect_values(may_be_evicted=True)
 
 
+def case_flushing_a_small_store_after_another_program(binary, folder):
+    """The store has not met the quota, so its volume seems to have a terabyte free."""
+    with store_under_quota(binary, folder, ["--max-disk", "20mb"]) as store:
+        store.write(6)
+        run(store.server, "SAVE")
+        eventually("the store has a reserve",
+                   lambda: int(info(store.server, "everything")["disk_reserve_bytes"]), PATIENCE_S)
+        Neighbour(store.volume).fill()
+        eventually("FLUSHALL is accepted", lambda: attempt(store.server, "FLUSHALL") == "OK",
+                   PATIENCE_S)
+        store.keys = []
+        store.write(1)
+        store.expect_values()
+
+
 def case_deleting_gets_a_database_out(binary, folder):
     with store_under_quota(binary, folder) as store:
         store.fill()

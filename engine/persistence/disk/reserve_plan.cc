@@ -24,11 +24,12 @@ uint64_t ReservePlan::ForDeletions() const {
 }
 
 // A quota gives no warning, so the reserve is whole on any volume, and is ahead of the changes that
-// come before the next measurement. Only a tiny store on a large volume goes without. A snapshot
-// that copies all data has only a part of its room held, or the store would always take it twice.
+// come before the next measurement. A store on a large volume goes without only while deleting all
+// of it would not make room for writes. A snapshot that copies all data has only a part of its room
+// held, or the store would always take it twice.
 uint64_t ReservePlan::WholeReserve() const {
   const uint64_t surplus = ExcessOver(usage.free, DiskUsage::kSuddenBytes);
-  if (surplus > 0 && usage.total + usage.pending < 16 * kVolumeMegabyte) return 0;
+  if (surplus > 0 && usage.total + usage.pending < Slack()) return 0;
   const bool copies_all = usage.lacks_tier || usage.copied > 0;
   const uint64_t left_out = copies_all ? ExcessOver(ForSnapshot(), 256 * kVolumeMegabyte) : 0;
   return Needed() - left_out + std::min({usage.pending, surplus / 8, 64 * kVolumeMegabyte});

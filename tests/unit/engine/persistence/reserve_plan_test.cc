@@ -21,9 +21,9 @@ ReservePlan PlanWith(uint64_t tier_mb, uint64_t pending_mb, uint64_t free_mb) {
 }
 
 TEST(ReservePlan, OnlyATinyStoreOnALargeVolumeHoldsNoReserve) {
-  EXPECT_EQ(PlanWith(10, 5, 20'000).ReserveTarget(), 0u);
-  for (const ReservePlan& plan :
-       {PlanWith(10, 5, 500), PlanWith(100, 50, 20'000), PlanWith(5120, 2000, 20'000)}) {
+  EXPECT_EQ(PlanWith(1, 0, 20'000).ReserveTarget(), 0u);
+  for (const ReservePlan& plan : {PlanWith(1, 0, 500), PlanWith(3, 0, 20'000),
+                                  PlanWith(100, 50, 20'000), PlanWith(5120, 2000, 20'000)}) {
     EXPECT_GE(plan.ReserveTarget(), plan.Needed());
     EXPECT_LT(plan.ReserveTarget(), plan.Needed() + plan.Needed() / 8 + 70 * kPlanMb);
   }

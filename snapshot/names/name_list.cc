@@ -75,13 +75,16 @@ uint32_t NameList::ChecksumOf(const Index& index) {
 }
 
 NameList::NameList(rocksdb::FileSystem& disk, std::string path, Index index)
-    : disk_(disk), path_(std::move(path)), index_(std::move(index)) {}
+    : disk_(disk), path_(std::move(path)), index_(std::move(index)) {
+  HF_DCHECK(std::ranges::is_sorted(index_, {}, &Block::first_position));
+}
 
 uint64_t NameList::disk_bytes() const {
   return StartOf(index_.size()) + BytesOfIndex(index_).size() + kBlockCountBytes;
 }
 
 size_t NameList::BlockOf(std::string_view place) const {
+  HF_DCHECK(place.size() >= kColdKeyNameOffset);
   const auto later = std::ranges::upper_bound(index_, place, {}, &Block::first_position);
   return static_cast<size_t>(std::max<ptrdiff_t>(later - index_.begin() - 1, 0));
 }
@@ -98,6 +101,7 @@ bool NameList::ReadFrom(const rocksdb::FSRandomAccessFile& file, size_t first, s
                         bool only_cached, std::string& buffer) const {
   HF_CHECK(first < end && end <= index_.size() && end - first <= kMostBlocks);
   const uint32_t start = StartOf(first);
+  HF_CHECK(start < StartOf(end));
   buffer.resize(StartOf(end) - start);
   const rocksdb::IOStatus status = ReadWholeRange(file, start, buffer, only_cached);
   if (only_cached && status.IsTimedOut()) return false;
@@ -161,6 +165,7 @@ NameListWriter::~NameListWriter() {
 }
 
 void NameListWriter::Add(std::string_view place, std::optional<std::string_view> stored) {
+  HF_CHECK(!is_finished_);
   if (file_ == nullptr || (!index_.empty() && place == last_place_)) return;
   if (!DecodeColdKey(place) || place < last_place_) return file_.reset();
   row_.clear();
@@ -184,6 +189,7 @@ void NameListWriter::Add(std::string_view place, std::optional<std::string_view>
 
 void NameListWriter::EndBlock() {
   if (index_.empty()) return;
+  HF_CHECK(block_at_ < buffer_.size());
   const uint64_t end = written_bytes_ + buffer_.size();
   if (end > UINT32_MAX) file_.reset();
   index_.back().end = static_cast<uint32_t>(end);

@@ -167,6 +167,8 @@ std::shared_ptr<const NameView> NameLists::View() {
     for (const rocksdb::SstFileMetaData& file : level.files) {
       if (level.level == 0 || &file == level.files.data()) view->runs.emplace_back();
       const auto listed = lists_.find(file.relative_filename);
+      HF_CHECK(view->runs.back().empty() ||
+               view->runs.back().back().largest_key <= file.smallestkey);
       view->runs.back().push_back({.name = file.relative_filename,
                                    .smallest_key = file.smallestkey,
                                    .largest_key = file.largestkey,
@@ -216,6 +218,7 @@ void NameLists::Remove(const std::string& table) {
   if (removed.empty()) return;
   const NameList& list = *removed.mapped();
   HF_CHECK(list.disk_bytes() <= disk_bytes());
+  HF_CHECK(list.memory_bytes() <= memory_bytes());
   disk_bytes_ -= list.disk_bytes();
   memory_bytes_ -= list.memory_bytes();
   rocks_.env->DeleteFile(list.path()).PermitUncheckedError();

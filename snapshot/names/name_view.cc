@@ -21,6 +21,7 @@ std::vector<size_t> NameView::Find(std::span<const std::string_view> places,
   std::vector<std::string_view> asked;
   std::vector<size_t> askers;
   const auto note_found = [&](size_t at, std::string_view row) {
+    HF_CHECK(states[askers[at]] == State::kOpen);
     states[askers[at]] = State::kFound;
     take(askers[at], row);
   };
@@ -79,6 +80,7 @@ bool NameCursor::ComesFirst(const Source* first, const Source* second) {
 
 // Most entries come from the largest runs, so a source seldom moves far.
 void NameCursor::PassPlace() {
+  HF_DCHECK(has_passed_ ? entry().place > passed_ : entry().place >= passed_);
   passed_ = entry().place;
   has_passed_ = true;
   while (!has_failed_ && !order_.empty() && entry().place == passed_) {
@@ -106,6 +108,7 @@ bool NameCursor::ReadBlocks(Source& source) {
     has_failed_ = !table.IsListed();
     if (has_failed_) return false;
     const size_t blocks = table.list->index().size();
+    HF_CHECK(source.next_block <= blocks);
     if (source.next_block == blocks) continue;
     const size_t end =
         std::min(source.next_block + source.blocks_per_read, table.list->BlockOf(end_) + 1);

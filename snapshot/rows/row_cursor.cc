@@ -33,6 +33,7 @@ void RowCursor::Seek(SpaceId space, memtable::KeyOrder order) {
 }
 
 void RowCursor::SeekOnly(SpaceId space, memtable::KeyOrder order) {
+  HF_CHECK(lists_ == nullptr);
   end_ = ColdKeyBound(space, order + 1);
   bound_ = ToSlice(end_);
   Seek(space, order);

@@ -36,6 +36,7 @@ from harness.server_process import built
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume, enter_mount_namespace
 
 BATCH_BYTES = 256 << 10
+LEAST_VOLUME_BYTES = 8 * MEGABYTE
 # OOM is the answer if memory has filled up because nothing can be evicted to the full disk.
 REFUSALS = ("MISCONF", "MAXDISK", "OOM", *TRANSIENT)
 PAUSE_S = 0.1
@@ -47,7 +48,7 @@ class Process(NamedServer):
         return ["--bind", self.host, "--port", str(self.port), "--dir", self.folder, *self.flags]
 
     def wait_ready(self):
-        self.retry("PING")
+        self.retry("INFO", "server")  # As in Redis, PING fails while snapshots do.
 
 
 class Single:
@@ -238,8 +239,14 @@ class Run:
 
     def stop_neighbour(self):
         self.neighbour_ends.set()
-        if self.neighbour.is_alive():
-            self.neighbour.join()
+        if not self.neighbour.is_alive():
+            return
+        self.neighbour.join()
+        # It may have taken the reserve of a store whose data was nearly all in memory. Even an
+        # empty store refuses writes in what is left then.
+        for volume in self.volumes:
+            path = Neighbour(volume).path
+            os.truncate(path, min(os.path.getsize(path), self.capacity - LEAST_VOLUME_BYTES))
 
     # These steps lead out of it.
 

@@ -30,8 +30,12 @@ bool HasReserveFile(const LogEnvironment& environment) {
   return environment.reserve_file != nullptr && environment.reserve_file->is_open();
 }
 
+uint64_t ReserveBytes(const LogEnvironment& environment) {
+  return environment.reserve_file != nullptr ? environment.reserve_file->bytes() : 0;
+}
+
 uint64_t BorrowableBytes(const LogEnvironment& environment) {
-  const uint64_t held = environment.reserve_file != nullptr ? environment.reserve_file->bytes() : 0;
+  const uint64_t held = ReserveBytes(environment);
   return held - std::min(held, kKeptForFlushBytes);
 }
 
@@ -481,8 +485,9 @@ Result<bool> LogFiles::Fill(FillMethod method) {
   }
   if (segment->sealed()) return false;  // the log is at rest: it goes on in another file
   const uint64_t ahead = segment->FilledAhead();
-  const uint64_t borrowable = BorrowableBytes(environment_);
-  const uint64_t wanted = std::min(room_.WantedForDeletions(), ahead + borrowable);
+  const uint64_t held = ReserveBytes(environment_);
+  const uint64_t wanted =
+      std::min(room_.WantedForDeletions(), ahead + BorrowableBytes(environment_));
   if (wanted > ahead) BorrowUntilFree(wanted - ahead + kMinFillBytes);
   // Only FLUSHALL and FLUSHDB are admitted into so little room.
   if (ahead < kMinFillBytes) BorrowUntilFree(2 * kMinFillBytes);
@@ -498,9 +503,15 @@ Result<bool> LogFiles::Fill(FillMethod method) {
   if (!more && more.error().code != ErrorCode::kNoSpace) {
     room_.Look(0);
   } else if (!more && wanted > std::max(ahead, segment->FilledAhead()) &&
-             BorrowableBytes(environment_) == borrowable) {
+             ReserveBytes(environment_) == held) {
     // Nothing was borrowed above, because a quota does not show in the free space.
     environment_.reserve_file->Release(wanted - ahead);
+  } else if (!more && segment->FilledAhead() < kMinFillBytes && held != 0 &&
+             ReserveBytes(environment_) == held) {
+    // The same holds for the room of a flush. It is filled at once, before another program gets it.
+    environment_.reserve_file->Release(2 * kMinFillBytes);
+    auto filled = segment->FillAhead(kMinFillBytes, 2 * kMinFillBytes, method, sync_failed);
+    if (!filled && sync_failed) return Fail(std::move(filled).error(), true);
   }
   room_.NoteFilled(target, !more);
   if (more) {
@@ -525,7 +536,10 @@ void LogFiles::LookAtDisk() {
     uint64_t kept = is_long ? kKeptForFlushBytes : kLeastKeptForFlushBytes;
     kept -= std::min(kept, environment_.reserve_file->bytes());
     const uint64_t for_flush = FilledAhead() < kMinFillBytes ? 2 * kMinFillBytes : 0;
-    free = std::max(free - std::min(free, kept), std::min(free, for_flush));
+    // The zeros must not take what the reserve has released for the snapshot after a flush.
+    const uint64_t left =
+        kept > 0 ? std::min(free, environment_.reserve_file->left_by_quota()) : free;
+    free = std::max(left - std::min(left, kept), std::min(free, for_flush));
   }
   room_.Look(free, BorrowableBytes(environment_));
 }

@@ -40,6 +40,10 @@ class ReserveFile {
   // Gives so many bytes back to the file system, or all that it has.
   void Release(uint64_t bytes) HF_EXCLUDES(mutex_);
 
+  // A quota does not show in the free space, so the store says here how much the known one leaves.
+  void SetLeftByQuota(uint64_t bytes) { left_by_quota_.store(bytes); }
+  uint64_t left_by_quota() const { return left_by_quota_.load(); }
+
   // The store's own evictions, snapshots and compactions can take all free space for a moment. It
   // says here how long a write may be that will find room again soon. By default none will.
   void ExpectRoomFor(uint64_t bytes) { expected_bytes_.store(bytes); }
@@ -53,6 +57,7 @@ class ReserveFile {
   void Shrink(uint64_t bytes) HF_REQUIRES(mutex_);
   bool Grow(uint64_t bytes, uint64_t most_written_bytes) HF_REQUIRES(mutex_);
 
+  std::atomic<uint64_t> left_by_quota_{UINT64_MAX};
   std::atomic<uint64_t> expected_bytes_{0};
   // A write of so many bytes has lacked room since this time. The time is 0 if none does. A race
   // between two writes can only make a wait somewhat shorter or longer.

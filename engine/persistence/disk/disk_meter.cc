@@ -255,6 +255,7 @@ void DiskMeter::Measure(bool doubts_quota) {
   if (!core_.loading() && directory_.reserve().is_open()) {
     MeasureVolume(usage);  // The size of the history is known only now.
     RenewQuota(usage, doubts_quota);
+    directory_.reserve().SetLeftByQuota(usage.quota != 0 ? usage.free : UINT64_MAX);
     KeepReserve(usage);
   }
   if (directory_.has_tier())

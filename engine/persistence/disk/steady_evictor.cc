@@ -24,10 +24,10 @@ using snapshot::EvictionStep;
 
 // This share of the cold data lies below the threshold. With a lower one, more of a table is
 // copied, and with a higher one, more useful keys are deleted. A range of rows is rewritten after
-// a whole pass, whatever that frees, and by then about half of it is below the lower threshold.
+// a whole pass, whatever that frees, and by then about 45% of it is below the lower threshold.
 double ShareBelowThreshold(const snapshot::LiveTierLayout& layout, bool rejects_values) {
-  constexpr double kShareOfRows = 0.35;
-  constexpr double kShareOfPieces = 0.5;
+  constexpr double kShareOfRows = 0.3;
+  constexpr double kShareOfPieces = 0.44;
   // A cache with admission spends a part of the hits that it gains on copying less.
   constexpr double kShareOfAdmittedPieces = 0.55;
   return std::lerp(kShareOfRows, rejects_values ? kShareOfAdmittedPieces : kShareOfPieces,

@@ -136,7 +136,7 @@ class NameListsTest : public testing::Test {
   // The lists of the first tables are built from those tables.
   void FillAndList() {
     for (int table = 0; table < 3; ++table) WriteTable(kKeys / 2);
-    ASSERT_TRUE(Eventually([this] {
+    ASSERT_TRUE(holdfast::sim::Eventually([this] {
       ExpectListing();
       tier_->CompactDead(/*needs_room=*/false);
       return Files(".names").size() == 3;

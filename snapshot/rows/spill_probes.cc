@@ -123,13 +123,13 @@ Result<std::vector<size_t>> SpillProbes::AskLists(std::span<const std::string> p
   std::vector<size_t> askers(places.size());
   std::iota(askers.begin(), askers.end(), size_t{0});
   if (lists == nullptr) return askers;
-  rocksdb::ReadOptions without_reads;
-  without_reads.read_tier = rocksdb::kBlockCacheTier;
-  std::erase_if(askers, [&](size_t i) {
+  const auto is_new = [&](size_t i) {
+    rocksdb::ReadOptions without_reads;
+    without_reads.read_tier = rocksdb::kBlockCacheTier;
     rocksdb::PinnableSlice none;
-    return !finds_most_ &&
-           database_.db->Get(without_reads, database_.family(kRows), places[i], &none).IsNotFound();
-  });
+    return database_.db->Get(without_reads, database_.family(kRows), places[i], &none).IsNotFound();
+  };
+  if (!finds_most_) std::erase_if(askers, is_new);
   std::vector<std::string_view> asked(askers.size());
   std::ranges::transform(askers, asked.begin(),
                          [&](size_t i) { return std::string_view(places[i]); });

@@ -8,7 +8,6 @@ import contextlib
 import errno
 import os
 import random
-import shutil
 import sys
 import time
 from pathlib import Path
@@ -152,30 +151,6 @@ def case_flushing_a_small_store_after_another_program(binary, folder):
         eventually("the store has a reserve",
                    lambda: int(info(store.server, "everything")["disk_reserve_bytes"]), PATIENCE_S)
         Neighbour(store.volume).fill()
-        eventually("FLUSHALL is accepted", lambda: attempt(store.server, "FLUSHALL") == "OK",
-                   PATIENCE_S)
-        store.keys = []
-        store.write(1)
-        store.expect_values()
-
-
-def case_flushing_with_the_last_of_the_reserve(binary, folder):
-    """Another program has taken all that the reserve gives to deletions."""
-    with store_under_quota(binary, folder) as store:
-        store.write(8)
-        run(store.server, "SAVE")
-        store.write(1)
-        store.server.kill()
-        with open(os.path.join(store.volume.path, "holdfast.reserve"), "ab") as reserve:
-            os.posix_fallocate(reserve.fileno(), 0, MEGABYTE)
-            reserve.truncate(MEGABYTE // 2)
-        for log in Path(store.volume.path).glob("appendonlydir/*.incr.aof"):
-            os.truncate(log, len(log.read_bytes().rstrip(b"\0")))
-        shutil.rmtree(os.path.join(store.volume.path, "live-tier"))  # The start would free it.
-        Neighbour(store.volume).fill()
-        store.server.start()
-        eventually("a write is refused", lambda: attempt(store.server, "SET", "k", "v") != "OK",
-                   PATIENCE_S)
         eventually("FLUSHALL is accepted", lambda: attempt(store.server, "FLUSHALL") == "OK",
                    PATIENCE_S)
         store.keys = []

@@ -260,9 +260,7 @@ def fill_during_a_compaction(store, goes_on):
 
 
 def case_a_program_that_starts_during_a_snapshot(store):
-    """It gets the part of the reserve that is released, so the manual promises only FLUSHALL."""
     fill_during_a_compaction(store, goes_on=False)
-    store.delete([("FLUSHALL",)])
     store.expect_writes()
 
 
